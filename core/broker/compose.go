@@ -66,6 +66,7 @@ func (a *assembly) compose() {
 	})
 	a.transactions = new(coordination.Transactions) // completed by composeCoordination
 	a.links = new(links.Service)                    // completed by composeLinks
+	a.loader.UseLinks(a.links.Unstored)
 	a.delays, a.lanes = intake.NewDelays(a.catalog), &intake.Lanes{Catalog: a.catalog}
 	to := produce.Destinations{
 		Catalog: a.catalog, Phases: request.Phases{Tracer: o.Tracer, Observer: o.Observer}, Image: meta.Image,
@@ -186,7 +187,7 @@ func (a *assembly) composeAdmin(shares *catalog.GuestShares) {
 		Topics: a.topics, Leaders: a.leaders, Meta: a.meta, Fresh: a.fresh, Changes: a.changes, Transforms: a.transforms,
 		Manager: a.manager, DerivationWait: admin.DerivationWait, Lifetime: a.ctx,
 	}
-	a.settler.Settled = a.derivations.Settled
+	a.settler.Settled, a.changes.Prepare = a.derivations.Settled, admin.RowOrder{Topics: a.topics}.Prepare
 }
 
 func (a *assembly) composeSecurity() {
@@ -259,8 +260,8 @@ func (a *assembly) composeTables(shares *catalog.GuestShares) {
 	a.lookups = lookup.NewManager(lookup.Options{
 		Log: tables.Log{Positions: positions}, Image: a.meta.Image, Store: a.tableStore, Schemas: a.schemaCache,
 		Fillers: fillers{a.manager, a.links}, Refresh: a.fresh.Refresh, Unpack: shares.Unpack, Logger: a.logger,
-		SyncEveryRun: a.opts.ManualTime,
-		MaxBytes:     cmp.Or(a.opts.MaxTableBytes, defaultMaxTableBytes), CacheBytes: a.opts.TableCacheBytes,
+		Modules: a.files, SyncEveryRun: a.opts.ManualTime,
+		MaxBytes: cmp.Or(a.opts.MaxTableBytes, defaultMaxTableBytes), CacheBytes: a.opts.TableCacheBytes,
 	})
 	a.loader.UseTables(a.lookups)
 	a.compaction.TombstoneAge = a.lookups.TombstoneAge

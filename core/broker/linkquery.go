@@ -8,7 +8,6 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
-	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
@@ -60,7 +59,7 @@ func (p *Partitions) Answer(ctx context.Context, name string, q linkquery.Questi
 		if err != nil {
 			return a, err
 		}
-		a.Aliases, a.AliasDigest = report.List, report.Digest
+		a.Aliases, a.AliasDigest, a.Fed = report.List, report.Digest, b.derivations.Manager.Fed(t.Meta, t.Replicas)
 	}
 	now := t.Now().Meta
 	if q.Growth {
@@ -75,12 +74,11 @@ func (p *Partitions) Answer(ctx context.Context, name string, q linkquery.Questi
 
 // trackRoutes raises the format version to the one at which watermarks cover the routes of write pipelines, unless it is held.
 func (p *Partitions) trackRoutes(ctx context.Context, t *catalog.TopicState) error {
-	changes := p.b.writer.Changes
-	if !p.b.derivations.Manager.Fed(t.Meta, t.Replicas) || changes.AgreeIfKnown(ctx, metadata.FlowVersion) ||
-		!p.b.meta.Format().Permits(metadata.FlowVersion) {
+	if !p.b.derivations.Manager.Fed(t.Meta, t.Replicas) {
 		return nil
 	}
-	return errcode.New(errcode.RequestTimedOut, "the watermark of topic %s needs format version %d; retry", t.Name, metadata.FlowVersion)
+	_, err := p.b.writer.Changes.AgreeUnlessHeld(ctx, metadata.FlowVersion)
+	return err
 }
 
 // answerSink tells a Kafka sink whether the records that it writes to a topic reach a sink of this cluster.

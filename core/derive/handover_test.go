@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -39,14 +40,22 @@ func newCountingFlow(t *testing.T, b *builtins, config string) (f *flow, await f
 	}
 }
 
-// TestHandoverUnderKills kills the broker at each write after the first record without a key.
+// TestHandoverUnderKills kills the broker at each write after the first record without a key. The partitioner 0 is an unknown
+// one, whose state the derivation follows as it does that of a user's module.
 func TestHandoverUnderKills(t *testing.T) {
 	b := loadBuiltins(t)
-	for shift, by := range []string{metadata.GroupByKey, metadata.GroupByPartition} {
+	for partitioner, by := range map[metadata.Partitioners]string{
+		metadata.Murmur2: metadata.GroupByKey, metadata.CRC32: metadata.GroupByKey, 0: metadata.GroupByPartition,
+	} {
 		for writes := range int64(40) {
-			t.Run(fmt.Sprint("by ", by, " after ", writes, " writes"), func(t *testing.T) {
+			t.Run(fmt.Sprint("partitioner ", partitioner, " after ", writes, " writes"), func(t *testing.T) {
 				t.Parallel()
 				f, await := newCountingFlow(t, b, "")
+				shift := int32(0)
+				if d := f.image.Load().Derivation("totals"); partitioner == 0 {
+					shift = 1
+					f.apply(metadata.NoteStrays{ID: d.ID, Version: d.Version, RuledOut: metadata.AllPartitioners, Foreign: true})
+				}
 				want, total := map[string]int{}, 0
 				send := func(number int, key []byte) {
 					f.at("orders", number).produce(t, record.Record{Timestamp: epoch, Key: key, Value: []byte("{}")})
@@ -55,7 +64,7 @@ func TestHandoverUnderKills(t *testing.T) {
 				}
 				sendKeys := func() {
 					for _, key := range []string{"a", "b", "c", "d", "e", "f"} {
-						send((int(record.PartitionForKey([]byte(key), handoverPartitions))+shift)%handoverPartitions, []byte(key))
+						send(int(shuffle.PartitionBy(partitioner, []byte(key), handoverPartitions)+shift)%handoverPartitions, []byte(key))
 					}
 				}
 				counted := func() bool { return len(f.records("totals", 0)) >= total }

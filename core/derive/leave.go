@@ -42,7 +42,7 @@ func (s *stretch) leave(l *pipeline.Leaving) error {
 // and after rekey.
 func (s *stretch) outputPartition(e pipeline.Emitted) int32 {
 	sources := s.plan.Sources
-	if by := s.through.Partitioning(); s.meta.IsTail() && !by.ByPartition {
+	if by := s.through.Partitioning(); s.meta.IsTail() && !by.ByPartition && !by.ForeignKeys {
 		return tail{s}.partition(e)
 	} else if s.meta.IsTail() {
 		sources = by.Inherited

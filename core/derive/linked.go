@@ -71,12 +71,15 @@ func (e *exportTrackers) get(g graph, key exportKey) *streamtime.Tracker {
 
 // Fed reports whether derivations or routes fill a topic or its original, or have written to one of some replicas.
 func (m *Manager) Fed(topic *metadata.Topic, replicas iter.Seq2[int32, *partition.Partition]) bool {
+	if flows.Fed(m.options.Loader.Image(), topic) {
+		return true
+	}
 	for _, p := range replicas {
 		if p.Inflow().Fed {
 			return true
 		}
 	}
-	return flows.Fed(m.options.Loader.Image(), topic)
+	return false
 }
 
 // Lanes answers linkquery.Question.IdleTimeout for the partitions of a topic that this broker leads.

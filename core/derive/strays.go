@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
+	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
@@ -17,6 +18,8 @@ type strayCheck struct {
 	task  *task
 	image *metadata.Image // of the fields below; nil before the first refresh
 	state metadata.Strays // empty if records are not checked
+	// candidates are the partitioners that agree with all records so far.
+	candidates metadata.Partitioners
 	// superseded means that a NoteStrays has paused or repartitioned the derivation, so the task is about to end.
 	superseded bool
 	// mixed means that the source has several partitioners, and hashed that the broker's is one.
@@ -45,7 +48,7 @@ func (c *strayCheck) refresh(ctx context.Context) {
 	}
 	placement := transform.Placement{Loader: t.Loader, Image: image, Graph: flows.Of(image)}
 	count, hashed := placement.Partitioners(ctx, source.Name)
-	c.state, c.partitions = d.Strays, source.Partitions
+	c.state, c.candidates, c.partitions = d.Strays, metadata.AllPartitioners&^d.RuledOut, source.Partitions
 	c.mixed, c.hashed = count > 1 || placement.Scattered(ctx, source.Name), hashed
 }
 
@@ -71,28 +74,32 @@ func (c *strayCheck) find(records []record.Record, base int64) *metadata.NoteStr
 	if c.state == "" || t.finishing() {
 		return nil
 	}
-	groupsKeyless := t.meta.Step == nil && t.pipeline.Partitioning().Aggregates // unique keeps a record without a key
-	checksPlace := c.state == metadata.StraysNone || c.mixed
+	by := t.pipeline.Partitioning()
+	groupsKeyless := t.meta.Step == nil && by.Aggregates // unique keeps a record without a key
+	var ruledOut metadata.Partitioners
 	for i := range records {
 		key, offset := records[i].Key, base+int64(records[i].OffsetDelta)
 		switch {
 		case offset < t.next.Load():
 		case len(key) == 0 && groupsKeyless:
 			return &metadata.NoteStrays{Keyless: true}
-		case key == nil || !checksPlace || len(key) > 0 && record.PartitionForKey(key, c.partitions) == t.number:
-		case c.mixed || c.hashed:
+		case key == nil:
+		case c.state == metadata.StraysNone:
+			ruledOut |= shuffle.RuleOut(c.candidates&^ruledOut, key, t.number, c.partitions)
+		case c.mixed && shuffle.RuleOut(metadata.Murmur2, key, t.number, c.partitions) != 0:
 			return &metadata.NoteStrays{Found: fmt.Sprintf(
 				"partition %d: the record at offset %d is not in the partition that other writers choose for its key", t.number, offset)}
-		default:
-			return &metadata.NoteStrays{Foreign: true}
 		}
 	}
-	return nil
+	if ruledOut == 0 {
+		return nil
+	}
+	return &metadata.NoteStrays{RuledOut: ruledOut, Foreign: by.OwnState && !c.hashed}
 }
 
 // note proposes a NoteStrays. One without an effect means that the task is being replaced, so note then waits briefly.
 func (c *strayCheck) note(ctx context.Context, command metadata.NoteStrays) error {
-	t, before := c.task, c.state
+	t, before := c.task, *c
 	command.ID, command.Version = t.meta.ID, t.meta.Version
 	if err := t.saveAndTrim(ctx); err != nil { // a paused derivation must show where it stopped
 		return err
@@ -103,7 +110,7 @@ func (c *strayCheck) note(ctx context.Context, command metadata.NoteStrays) erro
 	if command.Found != "" || command.Keyless {
 		t.logger.Info("a group may span partitions", "cause", cmp.Or(command.Found, "a record has no key"))
 	}
-	if c.refresh(ctx); c.state == before {
+	if c.refresh(ctx); c.state == before.state && c.candidates == before.candidates {
 		select {
 		case <-ctx.Done():
 		case <-time.After(firstPause):

@@ -20,9 +20,19 @@ func (g *Graph) Computing() (nodes []Node) {
 
 // Assuming returns the graph with the routes that the selected nodes could compute to some topics.
 func (g *Graph) Assuming(selected func(Node) bool, topics []string) *Graph {
-	assumed := New(slices.Clone(g.nodes), slices.Concat(g.edges, g.computedRoutes(selected, topics)))
-	assumed.routers, assumed.allWrites = g.routers, g.allWrites
-	return assumed
+	return g.With(g.computedRoutes(selected, topics))
+}
+
+// With returns the graph with further edges.
+func (g *Graph) With(edges []Edge) *Graph {
+	wider := New(slices.Clone(g.nodes), slices.Concat(g.edges, edges))
+	wider.routers, wider.allWrites = g.routers, g.allWrites
+	return wider
+}
+
+// RoutesToTables returns the routes that derivations could compute to the graph's tables, and to the topics that fill those.
+func (g *Graph) RoutesToTables() []Edge {
+	return g.computedRoutes(isDerivation, g.fillingTopics(g.tables()...))
 }
 
 func (g *Graph) computedRoutes(selected func(Node) bool, topics []string) (edges []Edge) {
@@ -65,21 +75,30 @@ func (g *Graph) Undeclared(table string) (origins []string, widened *Graph) {
 
 // widen assumes routes to the origins of the graph's tables, and of further ones.
 func (g *Graph) widen(tables ...Node) *Graph {
+	return g.Assuming(isDerivation, g.origins(slices.Concat(tables, g.tables())...))
+}
+
+func (g *Graph) tables() (tables []Node) {
 	for _, e := range g.edges {
 		if e.Kind == Lookup {
 			tables = append(tables, e.From)
 		}
 	}
-	return g.Assuming(isDerivation, g.origins(slices.Compact(tables)...))
+	return slices.Compact(tables)
 }
 
-func (g *Graph) origins(tables ...Node) (topics []string) {
+// fillingTopics returns some tables, and the topics upstream of them.
+func (g *Graph) fillingTopics(tables ...Node) (topics []string) {
 	for _, n := range append(g.Upstream(Internal, tables...), tables...) {
-		if n.Kind == Topic && len(g.Writers(n.Name)) == 0 {
+		if n.Kind == Topic {
 			topics = append(topics, n.Name)
 		}
 	}
 	return topics
+}
+
+func (g *Graph) origins(tables ...Node) []string {
+	return slices.DeleteFunc(g.fillingTopics(tables...), func(name string) bool { return len(g.Writers(name)) > 0 })
 }
 
 func isDerivation(n Node) bool { return n.Kind == Derivation }

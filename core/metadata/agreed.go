@@ -93,6 +93,7 @@ var agreedSince = map[string]map[int]int{
 	"note_routes":           {1: 15},
 	"note_end":              {1: 15},
 	"note_strays":           {1: 15},
+	"order_rows":            {1: 15},
 	"begin_deployment":      {1: 15},
 	"renew_deployment":      {1: 15},
 	"hold_steps":            {1: 15},

@@ -95,7 +95,7 @@ func (c AlterDerivation) apply(next *Image, at time.Time) (Result, error) {
 			d.FirstID = old.ID
 		}
 		d.ID, d.Version, d.StartFrom, d.Retired = next.nextDerived, next.count(countDerivation, c.Name), c.StartFrom, nil
-		d.SourcePartitions, d.Removed, d.Skips = next.topics.Get(d.Topic).Partitions, nil, nil
+		d.SourcePartitions, d.Removed, d.Skips, d.OrderedLate = next.topics.Get(d.Topic).Partitions, nil, nil, false
 		next.nextDerived++
 		if err := (shuffles{next}).replay(c.Grouping, old, &d); err != nil {
 			return Result{}, err

@@ -111,7 +111,7 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 		if d.Retired, err = c.retire(old); err != nil {
 			return Result{}, err
 		}
-		d.FirstID, d.Routed, d.Skips = old.FirstID, old.Routed, old.Skips
+		d.FirstID, d.Routed, d.Skips, d.OrderedLate = old.FirstID, old.Routed, old.Skips, old.OrderedLate
 		if next.AgreedVersion() >= FlowVersion { // a resume acknowledges discarded records, and a new version must not
 			d.Resumed = old.Resumed
 		}

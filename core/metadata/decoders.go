@@ -45,6 +45,7 @@ var decoders = map[string]func([]byte) (Command, error){
 	"mark_tier_store":       decodeAs[MarkTierStore],
 	"adopt_objects":         decodeAs[AdoptObjects],
 	"finish_restore":        decodeAs[FinishRestore],
+	"order_rows":            decodeAs[OrderRows],
 	"note_routes":           decodeAs[NoteRoutes],
 	"note_end":              decodeAs[NoteEnd],
 	"note_strays":           decodeAs[NoteStrays],

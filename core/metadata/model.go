@@ -214,10 +214,14 @@ type Derivation struct {
 	Skips []Skip `json:"skips,omitempty"`
 	// Strays applies to a stateful derivation that groups by the keys of a source with several partitions.
 	Strays Strays `json:"strays,omitempty"`
+	// RuledOut are the partitioners that a record of the source has contradicted; see StraysNone.
+	RuledOut Partitioners `json:"ruled_out,omitempty"`
+	// OrderedLate means that it wrote rows with new keys before their topic needed them in order. A replay clears it.
+	OrderedLate bool `json:"ordered_late,omitempty"`
 	// KeySchema is the id of the schema in which a count by key stores its groups, or KeySchemaUnseen. It is 0 if the state
 	// may have them in any schema. It needs FlowVersion.
 	KeySchema int `json:"key_schema,omitempty"`
-	// Converted is the version that a NoteStrays has made, or 0.
+	// Converted is the version that a NoteStrays or an OrderRows has made, or 0.
 	Converted uint64 `json:"converted,omitempty"`
 	// Shuffle is set if the derivation is repartitioned. Step is set only in the results of Steps.
 	Shuffle *Shuffle `json:"shuffle,omitempty"`

@@ -40,6 +40,8 @@ type Shuffle struct {
 	Head uint64 `json:"head"`
 	// Inherited is the number of partitions in which the tail continues the state from before the repartitioning.
 	Inherited int32 `json:"inherited,omitempty"`
+	// Partitioner has placed that state. It is 0 for Murmur2.
+	Partitioner Partitioners `json:"partitioner,omitempty"`
 	// Gathers sends the records without a group to the topic's last partition. That is one beyond Inherited, up to MaxPartitions,
 	// so that they start at their own stream time. It is not set if they may already have state.
 	Gathers bool `json:"gathers,omitempty"`
@@ -161,7 +163,7 @@ type shuffles struct{ *Image }
 func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error {
 	var was *Shuffle
 	if old != nil {
-		was, d.Strays, d.KeySchema = old.Shuffle, old.Strays, old.KeySchema
+		was, d.Strays, d.RuledOut, d.KeySchema = old.Shuffle, old.Strays, old.RuledOut, old.KeySchema
 	}
 	if g == nil && was == nil {
 		return nil
@@ -177,7 +179,7 @@ func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error
 		switch {
 		case inherited == "" && !g.Spans(s.Topic(d.Topic), old):
 			if d.Strays != StraysFound && len(d.Removed) == 0 { // a later version may continue the state of a removed stage
-				d.Strays = g.firstStrays(s.Topic(d.Topic))
+				g.resetStrays(d, s.Topic(d.Topic))
 			}
 			return nil
 		case !g.Spans(s.Topic(d.Topic), old), inherited != "" && g.WasSplit:
@@ -188,7 +190,8 @@ func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error
 		d.Removed = nil // their state is in other partitions
 		return s.create(g.shuffle(), d)
 	}
-	d.Shuffle = &Shuffle{ID: was.ID, Stage: g.Stage, By: g.By, Head: d.Version, Inherited: was.Inherited, Gathers: was.Gathers, Merged: g.Merged}
+	d.Shuffle = new(*was)
+	d.Shuffle.Stage, d.Shuffle.By, d.Shuffle.Head, d.Shuffle.Merged = g.Stage, g.By, d.Version, g.Merged
 	switch {
 	case was.By == GroupByPartition && inherited != "" && (!g.Regroups || g.WasSplit):
 		d.Shuffle.By = was.By
@@ -228,7 +231,7 @@ func (s shuffles) replay(g *Grouping, old, d *Derivation) error {
 		return s.create(g.shuffle(), d)
 	}
 	if d.Strays != StraysFound {
-		d.Strays = g.firstStrays(s.Topic(d.Topic))
+		g.resetStrays(d, s.Topic(d.Topic))
 	}
 	return nil
 }

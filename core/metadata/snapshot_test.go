@@ -269,6 +269,8 @@ func TestCommandGolden(t *testing.T) {
 	grouping := &Grouping{Stage: 1, By: "value.a", Stateful: true, Regroups: true, WasSplit: true}
 	commands = append(commands, PutDerivation{Name: "d", Stages: []Stage{{Module: "m", KeepsKeys: true}}, Grouping: grouping},
 		AlterDerivation{Name: "d", StartFrom: StartEarliest, Grouping: grouping}, AlterTopic{Name: "t", Partitions: 3, Followers: []string{"u"}})
+	commands = append(commands, NoteStrays{ID: 1, Version: 2, RuledOut: Murmur2, Foreign: true},
+		OrderRows{Name: "d", Version: 2, Grouping: Grouping{Stage: 1, By: GroupByKey, Orders: true, Merged: true}, Late: true})
 	var lines bytes.Buffer
 	seen := map[string]bool{}
 	for _, c := range commands {

@@ -13,9 +13,21 @@ type Strays string
 
 // The values of Strays. The empty one is that of a derivation that predates the check, or does not need it.
 const (
-	StraysNone    Strays = "none"    // the state of each key is in the partition that the broker chooses for that key
-	StraysForeign Strays = "foreign" // it is in the partition that the source's producers have chosen
+	StraysNone    Strays = "none"    // the state of each key is where every partitioner outside Derivation.RuledOut puts that key
+	StraysForeign Strays = "foreign" // the state of a user's module is in the partition that the source's producers have chosen
 	StraysFound   Strays = "found"   // a replay repartitions the derivation
+)
+
+// Partitioners is a set of the hash functions by which Kafka clients choose the partition of a key.
+type Partitioners uint8
+
+// The members of Partitioners.
+const (
+	Murmur2 Partitioners = 1 << iota // the broker, the Java client and franz-go
+	CRC32                            // librdkafka
+	FNV1a                            // Sarama and kafka-go
+
+	AllPartitioners = Murmur2 | CRC32 | FNV1a
 )
 
 // KeySchemaUnseen is the KeySchema of a derivation that has not yet read a key with a schema.
@@ -30,7 +42,9 @@ type NoteStrays struct {
 	Found string `json:"found,omitempty"`
 	// Keyless means that the record has no key.
 	Keyless bool `json:"keyless,omitempty"`
-	// Foreign means that the record is no stray, but another partitioner than the broker's has placed it.
+	// RuledOut are the partitioners that would have put a record elsewhere. It is a stray only if no other remains.
+	RuledOut Partitioners `json:"ruled_out,omitempty"`
+	// Foreign means that the record is no stray even then, because a user's module may keep its state by partition.
 	Foreign bool `json:"foreign,omitempty"`
 	// Fed is set, alone, if the source is linked and has Topic.Fed. Stream time then needs ticks.
 	Fed bool `json:"fed,omitempty"`
@@ -52,18 +66,20 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 		return Result{}, nil
 	}
 	var err error
+	stage := slices.IndexFunc(d.Stages, Stage.hasState)
 	switch {
 	case pins:
 		d.KeySchema = c.KeySchema
 	case c.KeySchema != 0:
 		return Result{}, nil
+	case d.Strays == StraysNone && c.RuledOut != 0 && d.RuledOut|c.RuledOut != AllPartitioners:
+		d.RuledOut |= c.RuledOut
 	case d.Strays == StraysNone && c.Foreign:
 		d.Strays = StraysForeign
 	case d.Strays == StraysNone:
-		d.Strays = StraysFound
-		err = shuffles{next}.convert(&d, GroupByKey, at)
+		err = shuffles{next}.convert(&d, Shuffle{Stage: stage, By: GroupByKey}, at)
 	case fed, c.Keyless && d.Shuffle == nil:
-		err = shuffles{next}.convert(&d, GroupByPartition, at)
+		err = shuffles{next}.convert(&d, Shuffle{Stage: stage, By: GroupByPartition}, at)
 	case c.Found != "":
 		d.Strays, d.Paused, d.UpdatedAt = StraysFound, true, at
 		d.Halted = fmt.Sprintf("paused: %s, so its group can be in several partitions; replay the derivation to repartition it, "+
@@ -85,24 +101,38 @@ func (d *Derivation) ChecksStrays() bool {
 
 func (s Stage) hasState() bool { return s.StateName != "" }
 
-// convert makes d a new version that is repartitioned and continues the state.
-func (s shuffles) convert(d *Derivation, by string, at time.Time) (err error) {
+// renew makes d a new version with the same definition.
+func (s shuffles) renew(d *Derivation, at time.Time) (err error) {
 	if d.Retired, err = (PutDerivation{Name: d.Name, Retire: true}).retire(d); err != nil {
 		return err
 	}
 	d.Version, d.UpdatedAt = s.count(countDerivation, d.Name), at
 	d.Converted = d.Version
-	stage := slices.IndexFunc(d.Stages, Stage.hasState)
-	gathers := by == GroupByKey || d.Strays == StraysForeign
-	return s.create(Shuffle{Stage: stage, By: by, Inherited: s.Topic(d.Topic).Partitions, Gathers: gathers}, d)
+	return nil
 }
 
-// firstStrays returns the Strays of a derivation that begins without state and without repartitioning.
-func (g *Grouping) firstStrays(source *Topic) Strays {
-	if !g.Stateful || source.Partitions == 1 {
-		return ""
+// convert makes d a new version that is repartitioned and continues the state.
+func (s shuffles) convert(d *Derivation, shuffle Shuffle, at time.Time) error {
+	if err := s.renew(d, at); err != nil {
+		return err
 	}
-	return StraysNone
+	shuffle.Inherited, shuffle.Gathers = s.Topic(d.Topic).Partitions, shuffle.By == GroupByKey || d.Strays == StraysForeign
+	if d.Strays == StraysNone {
+		d.Strays = StraysFound
+		if d.RuledOut&Murmur2 != 0 {
+			remaining := AllPartitioners &^ d.RuledOut
+			shuffle.Partitioner = remaining & -remaining // the first one
+		}
+	}
+	return s.create(shuffle, d)
+}
+
+// resetStrays prepares a derivation that begins without state and without repartitioning.
+func (g *Grouping) resetStrays(d *Derivation, source *Topic) {
+	d.Strays, d.RuledOut = "", 0
+	if g.Stateful && source.Partitions > 1 {
+		d.Strays = StraysNone
+	}
 }
 
 // expectKeySchema prepares the KeySchema of a derivation that begins without state. A replay keeps it, so that its results

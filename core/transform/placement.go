@@ -16,8 +16,8 @@ type Placement struct {
 	Graph  *flow.Graph // of Image
 }
 
-// rekeys reports whether a stage is known to be the plugin rekey.
-func (p Placement) rekeys(ctx context.Context, stages []metadata.Stage) bool {
+// Rekeys reports whether a stage is known to be the plugin rekey.
+func (p Placement) Rekeys(ctx context.Context, stages []metadata.Stage) bool {
 	described, _ := p.Loader.ShuffleStages(ctx, p.Image, stages) // their owner reports a module that is unavailable
 	return shuffle.Has(described, "rekey")
 }
@@ -39,7 +39,7 @@ func (p Placement) keepsNumbers(ctx context.Context, topic string, partitions in
 // keepsPlaces reports whether a derivation writes a record with an unchanged key under its source partition's number.
 func (p Placement) keepsPlaces(ctx context.Context, d *metadata.Derivation) bool {
 	if d.KeepsPartitions() {
-		return !p.rekeys(ctx, d.Stages)
+		return !p.Rekeys(ctx, d.Stages)
 	}
 	stages, _ := p.Loader.ShuffleStages(ctx, p.Image, d.Stages) // the derivation reports a module that is unavailable
 	return shuffle.KeepsPlaces(stages) && !d.Shuffle.Orders(d.Stages)
@@ -69,7 +69,7 @@ func (p Placement) origins(ctx context.Context, topic string) []string {
 func (p Placement) Scattered(ctx context.Context, topic string) bool {
 	return slices.ContainsFunc(p.origins(ctx, topic), func(name string) bool {
 		pipeline := p.Image.Pipeline(name)
-		return name != topic && p.Image.Topic(name).Grown() || pipeline != nil && p.rekeys(ctx, pipeline.Stages)
+		return name != topic && p.Image.Topic(name).Grown() || pipeline != nil && p.Rekeys(ctx, pipeline.Stages)
 	})
 }
 
@@ -112,6 +112,20 @@ func (p Placement) ReachesTable(ctx context.Context, from ...flow.Node) bool {
 	return slices.ContainsFunc(topicNames(slices.Concat(from, p.Graph.Downstream(follows, from...))), func(name string) bool {
 		t := p.Image.Topic(name)
 		return t != nil && t.Compacted()
+	})
+}
+
+// ReachesStreamTime reports whether the records of a node reach a stage that may use stream time, or it has one itself.
+func (p Placement) ReachesStreamTime(ctx context.Context, from flow.Node) bool {
+	follows := func(e flow.Edge) bool { return flow.Internal(e) && !e.Possible }
+	return slices.ContainsFunc(append(p.Graph.Downstream(follows, from), from), func(n flow.Node) bool {
+		d := p.Image.Derivation(n.Name)
+		if n.Kind != flow.Derivation || d == nil || !d.KeepsState(p.Image) {
+			return false
+		}
+		stages, err := p.Loader.ShuffleStages(ctx, p.Image, d.Stages)
+		predatesIDs := !slices.ContainsFunc(stages, func(s shuffle.Stage) bool { return s.Stateful })
+		return err != nil || predatesIDs || shuffle.UsesTime(stages)
 	})
 }
 

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
@@ -32,7 +32,8 @@ type Partitioning struct {
 	Head uint64
 	// Rekeys and Aggregates say that a stage is the built-in plugin rekey or aggregate.
 	Rekeys, Aggregates bool
-	OwnModule          bool // a stage is no built-in plugin
+	// OwnModule says that a stage is no built-in plugin, and OwnState that such a stage is stateful.
+	OwnModule, OwnState bool
 	// HidesOldKeys says that the old key of a tombstone could show data that the stages mask.
 	HidesOldKeys bool
 	// CountsKeys and ComparesKeys are the results of those functions of package shuffle.
@@ -44,6 +45,9 @@ type Partitioning struct {
 	ByPartition              bool  // stands for metadata.GroupByPartition
 	Inherited                int32 // as in metadata.Shuffle
 	gathers                  bool  // as in metadata.Shuffle
+	// ForeignKeys says that the groups are the keys of the source, in the partitions of another partitioner than the broker's.
+	ForeignKeys bool
+	partitioner metadata.Partitioners // as in metadata.Shuffle
 
 	selector *shuffle.Selector                    // nil unless Output is a shuffle topic
 	newCodec func(context.Context) pipeline.Codec // of the stage that groups; it or its result is nil if that gets values as they are
@@ -68,6 +72,7 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec) (_ *Partitioning
 	p := &Partitioning{Output: spec.Output, Rekeys: shuffle.Has(stages, "rekey"), Aggregates: shuffle.Has(stages, "aggregate")}
 	p.HidesOldKeys, p.ComparesKeys = all.hidesOldKeys(), shuffle.ComparesKeys(stages)
 	p.UsesTime, p.OwnModule = shuffle.UsesTime(stages), shuffle.Has(stages, "")
+	p.OwnState = slices.ContainsFunc(stages, func(s shuffle.Stage) bool { return s.Stateful && s.Plugin == "" })
 	if p.CountsKeys, p.KeepsPlaces = shuffle.CountsKeys(stages), shuffle.KeepsPlaces(stages); spec.Shuffle == nil {
 		return p, nil
 	}
@@ -77,7 +82,8 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec) (_ *Partitioning
 	}
 	p.Orders, p.Merged, p.BareTail = spec.Shuffle.Orders(spec.Stages), spec.Shuffle.Merged, spec.Shuffle.Stage == len(spec.Stages)
 	p.Orders = p.Orders || p.Rekeys && shuffle.Has(stages, "unique") && shuffle.PassesRows(stages)
-	p.Inherited, p.gathers = spec.Shuffle.Inherited, spec.Shuffle.Gathers
+	p.Inherited, p.gathers, p.partitioner = spec.Shuffle.Inherited, spec.Shuffle.Gathers, spec.Shuffle.Partitioner
+	p.ForeignKeys = p.partitioner != 0 && by == metadata.GroupByKey && (p.CountsKeys || p.OwnState)
 	if p.Head = spec.Shuffle.Head; spec.Tail {
 		return p, nil
 	}
@@ -144,7 +150,7 @@ func (p *Partitioning) Assign(ctx context.Context, records []pipeline.Emitted, k
 		} else if p.ByPartition {
 			e.Partition = source % p.Inherited
 		} else {
-			e.Partition = record.PartitionForKey(group, p.Inherited)
+			e.Partition = shuffle.PartitionBy(p.partitioner, group, p.Inherited)
 		}
 	}
 	return nil

@@ -23,7 +23,7 @@ func TestRowsWithNewKeys(t *testing.T) {
 		"tombstones": (*fieldFlow).tombstonesFindTheirRows, "routes": (*fieldFlow).routedRowsAreOrdered,
 		"downstream": (*fieldFlow).rowsAreOrderedDownstream, "key schemas": (*fieldFlow).countsSurviveAKeySchema,
 		"old keys": (*fieldFlow).oldKeysDoNotPass, "unique": (*fieldFlow).uniqueRowsAreOrdered,
-		"later rekey": (*fieldFlow).unorderedRowsAreReported, "unique keys": (*fieldFlow).duplicatesSurviveAKeySchema,
+		"later rekey": (*fieldFlow).aLaterRekeyOrdersRows, "unique keys": (*fieldFlow).duplicatesSurviveAKeySchema,
 		"split": (*fieldFlow).viewsRefuseSplit, "pause": (*fieldFlow).orderSurvivesAPause,
 	} {
 		t.Run(name, func(t *testing.T) { test(&fieldFlow{T: t, b: b, c: c}) })
@@ -277,20 +277,24 @@ func (f *fieldFlow) orderSurvivesAPause() {
 	f.wantRows("revised", "1="+newer)
 }
 
-func (f *fieldFlow) unorderedRowsAreReported() {
+func (f *fieldFlow) aLaterRekeyOrdersRows() {
+	const seen, newer, older = `{"id":2}`, `{"id":1,"v":2}`, `{"id":1,"v":1}`
 	topic(f.T, f.c, "drafts", 2)
 	topic(f.T, f.c, "drafts-by-id", 1)
 	f.derive("last-draft", "drafts-by-id", "pass")
-	f.derive("first-draft", "drafts-by-id", `unique,config={"within":"1d"}`)
+	f.derive("new-draft", "drafts-by-id", `unique,config={"by":"value","within":"1d"}`)
+	f.send("drafts-by-id", 0, 0, "2", seen)
+	f.counted("new-draft", 1)
 	f.cli("derive", "create", "drafts-by-id", "--topic", "drafts", "--output", "drafts-by-id", "-s", rekeyByID)
-	f.cli("derive", "create", "first-draft", "--topic", "drafts-by-id", "--output", "first-draft", "-s", `unique,config={"within":"2d"}`)
-	for _, name := range []string{"last-draft", "first-draft"} {
-		if d := must(f.c.Derivation(deadline(f.T), name))(f.T); !d.SplitGroups || !strings.Contains(fmt.Sprint(d.Warnings), "older row") {
-			f.Errorf("before the replay: %+v", d)
-		}
-		f.cli("derive", "replay", name, "--from", "earliest")
-		if d := must(f.c.Derivation(deadline(f.T), name))(f.T); d.SplitGroups || d.Repartition == nil {
-			f.Errorf("after the replay: %+v", d)
+	f.send("drafts", 0, 20, "a", newer)
+	awaitEnd(f.T, f.c, "drafts-by-id", 0, 2)
+	f.send("drafts", 1, 10, "b", older)
+	f.send("drafts", 1, 30, "b", seen)
+	for name, want := range map[string][]string{"last-draft": {"2=" + seen, "1=" + newer, "2=" + seen}, "new-draft": {"2=" + seen, "1=" + newer}} {
+		f.counted(name, 4)
+		f.wantRows(name, want...)
+		if d := must(f.c.Derivation(deadline(f.T), name))(f.T); len(d.Warnings) > 0 {
+			f.Errorf("%+v", d)
 		}
 	}
 }

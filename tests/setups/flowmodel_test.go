@@ -22,8 +22,9 @@ type item struct {
 	Marks map[string]string `json:"marks"`         // the version of each step that it has passed
 	Row   int               `json:"row,omitempty"` // the id of the row that a join has found
 
-	time    int64
-	deleted bool // a tombstone
+	time      int64
+	deleted   bool // a tombstone
+	scattered bool // its producer ignores the key when it chooses the partition
 }
 
 func (e item) window() window { return window{Key: e.User, Start: e.time - e.time%windowMS} }
@@ -252,6 +253,9 @@ func (f *flow) compare(l *ledger, out outcomes, report reportFunc) {
 			}
 			if allowed := l.rows[e.Shop][e.row:]; j[o.source].joined && !slices.Contains(allowed, got.Row) {
 				report(checkJoins, "event %d of %s has row %d in %s, want one of %v", e.ID, e.Shop, got.Row, o.source.name, allowed)
+			}
+			if e.scattered { // it has no order with the other events of its key
+				continue
 			}
 			lane := fmt.Sprintln(o.source.name, got.partition, e.stream.name, e.Key, got.key)
 			if before, ok := last[lane]; ok && e.Key != "" && got.position < before.position && !outletKinds[o.kind].unordered {

@@ -152,7 +152,10 @@ func (r *flowRun) sendBatch(s sender, b flowBatch) {
 	for _, e := range b.items {
 		k := &kgo.Record{Topic: b.stream.name, Partition: partitionOf(e.Key, b.stream.partitions), Key: []byte(e.Key), Timestamp: time.UnixMilli(e.time)}
 		if e.Key == "" {
-			k.Key, k.Partition = nil, int32(e.ID)%b.stream.partitions
+			k.Key = nil
+		}
+		if e.Key == "" || e.scattered {
+			k.Partition = int32(e.ID) % b.stream.partitions
 		}
 		if !e.deleted {
 			k.Value = []byte(asJSON(e))

@@ -7,14 +7,14 @@ import (
 )
 
 // totals is a running count by key of the events that an outlet observes. Its derivation starts without repartitioning, and
-// must repartition itself if some events have no key or the flow fills its source by several partitioners.
+// must repartition itself if some events have no key, or several partitioners fill its source.
 type totals struct {
 	of     *outlet
 	output *topic
 }
 
-// addTotals adds the step to all manifests, and removes the keys of some events. A flow that adds partitions gets no totals,
-// because they would make the broker refuse that.
+// addTotals adds the step to all manifests, and removes the keys of some events or scatters them. A flow that adds partitions gets
+// no totals, because they would make the broker refuse that.
 func (g *flowGenerator) addTotals() {
 	o := oneOf(g.generator, those(g.outlets, func(o *outlet) bool { return o.source == o.stored && o.source.partitions > 1 }))
 	if o == nil || g.kinds["add partitions"] {
@@ -30,6 +30,9 @@ func (g *flowGenerator) addTotals() {
 		for _, b := range slices.Concat(r.first.batches, r.second.batches) {
 			if b.stream != g.rows && b.stream.entry != byWebhook && g.sometimes(2, "events without a key") {
 				b.items[g.IntN(len(b.items))].Key = ""
+			}
+			if b.stream != g.rows && b.stream.entry != byWebhook && g.sometimes(3, "a second partitioner") {
+				b.items[g.IntN(len(b.items))].scattered = true
 			}
 		}
 	}

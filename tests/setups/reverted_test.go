@@ -66,11 +66,11 @@ var reversions = table[reversion]{
 	}},
 	// A paused filler.
 	"joins wait for derivations": {flow: true, seed: 233, check: checkJoins, change: harness.Change{
-		File: "core/internal/lookup/fillers.go", Old: "n.Kind == flow.Derivation &&", New: "!REVERTED && n.Kind == flow.Derivation &&",
+		File: "core/internal/lookup/plan.go", Old: "n.Kind == flow.Derivation &&", New: "!REVERTED && n.Kind == flow.Derivation &&",
 	}},
 	// A table behind a paused link.
 	"joins wait for links": {flow: true, seed: 2395, check: checkJoins, change: harness.Change{
-		File: "core/internal/lookup/fillers.go", Old: "n.Kind == flow.Topic &&", New: "!REVERTED && n.Kind == flow.Topic &&",
+		File: "core/internal/lookup/plan.go", Old: "n.Kind == flow.Topic &&", New: "!REVERTED && n.Kind == flow.Topic &&",
 	}},
 	// Windows of a paused link and another stream, while the table has no link. Late records count as rejected.
 	"links hold the watermark": {flow: true, seed: 1775, check: checkAccount, change: harness.Change{

@@ -29,6 +29,8 @@ type Local interface {
 	Refresh(ctx context.Context) error
 	// Surveys reports whether this broker follows the source's topics and groups. Briefly, several may.
 	Surveys() bool
+	// Held reports whether a hold or an older broker keeps the format version below metadata.FlowVersion.
+	Held() bool
 	// Led returns the link's partitions that this broker leads.
 	Led() []Led
 	// MayCopy returns why the link must not write to a topic now.
@@ -77,7 +79,8 @@ type Link struct {
 	schemas *schemas
 	// hasGrowth means that the source has shown that it reports the boundaries of added partitions.
 	hasGrowth atomic.Bool
-	updates   topicUpdates
+	// updating serializes the updates of topics by their partitions, most of which then have nothing left to do.
+	updating sync.Mutex
 }
 
 // New does not connect yet. The caller must call Close.

@@ -53,7 +53,7 @@ func (c *catchUp) now() time.Duration { return time.Since(c.table.epoch) }
 func (c *catchUp) plan() *fillerPlan {
 	t, p := c.table, c.planned.Load()
 	if image := t.Image(); p == nil || p.image != image {
-		p = planFillers(image, t.name, c.reader)
+		p = planFillers(image, t.name, c.reader, t.routes.of(t.lifetime, image))
 		c.planned.Store(p)
 	}
 	return p

@@ -1,6 +1,7 @@
 package lookup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -8,7 +9,6 @@ import (
 
 	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/backoff"
-	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -30,65 +30,6 @@ type Fillers interface {
 	SourceEnds(ctx context.Context, link uint64, topics []*metadata.Topic, q linkquery.Question) (map[string][]int64, *linkquery.Filler, error)
 	// SourceDepends reports whether the original of a linked topic is known to depend on the waiter's reader.
 	SourceDepends(ctx context.Context, t *metadata.Topic, w linkquery.Waiter) bool
-}
-
-// fillerPlan lists what one reader of a table waits for, as of an image.
-type fillerPlan struct {
-	image       *metadata.Image
-	copied      []*metadata.Topic // upstream topics that a link or a restore fills
-	derivations []string          // each after those that feed it
-	paused      bool              // one of them does not run
-
-	// A computed route enters the graph with its first record. While one of origins has had no record, a derivation
-	// therefore also waits for widened, which has every derivation that could route there.
-	origins []string
-	widened *fillerPlan
-}
-
-func planFillers(image *metadata.Image, table string, reader flow.Node) *fillerPlan {
-	graph := flows.Of(image)
-	p := planIn(graph, image, table, reader)
-	if reader.Kind != flow.Derivation {
-		return p
-	}
-	if origins, widened := graph.Undeclared(table); widened != nil {
-		if wider := planIn(widened, image, table, reader); slices.ContainsFunc(wider.derivations, func(name string) bool { return !slices.Contains(p.derivations, name) }) {
-			p.origins, p.widened = origins, wider
-		}
-	}
-	return p
-}
-
-func planIn(graph *flow.Graph, image *metadata.Image, table string, reader flow.Node) *fillerPlan {
-	p := &fillerPlan{image: image}
-	node := flow.Topic.Named(table)
-	for _, n := range append(graph.Upstream(flow.Internal, node), node) {
-		if t := image.Topic(n.Name); n.Kind == flow.Topic && t != nil && (t.Link != nil || t.Restoring != "") {
-			p.copied, p.paused = append(p.copied, t), p.paused || copyState(image, t) != ""
-		}
-	}
-	for _, n := range graph.Fillers(table, reader) {
-		if d := image.Derivation(n.Name); n.Kind == flow.Derivation && d != nil {
-			p.derivations, p.paused = append(p.derivations, d.Name), p.paused || d.Paused
-		}
-	}
-	return p
-}
-
-func (p *fillerPlan) empty() bool { return len(p.copied)+len(p.derivations)+len(p.origins) == 0 }
-
-// copyState returns why a linked or restoring topic cannot become current now, or "".
-func copyState(image *metadata.Image, t *metadata.Topic) string {
-	switch {
-	case t.Link == nil:
-		return "incomplete"
-	case t.Link.Stopped != "":
-		return "stopped"
-	}
-	if c := (metadata.Connectors{Image: image}).ByID(t.Link.ID); c != nil && c.Paused {
-		return "paused"
-	}
-	return ""
 }
 
 // holder is the filler that a pass waits for.
@@ -123,16 +64,17 @@ type fillerPass struct {
 // run returns false if the pass was abandoned.
 func (p fillerPass) run(ctx context.Context) bool {
 	unwritten := func() bool { return p.hasUnwrittenOrigin(ctx) }
-	if unwritten() {
+	if p.plan().named != nil || unwritten() {
 		wider := p
 		wider.plan = func() *fillerPlan {
-			if plan := p.plan(); plan.widened != nil && unwritten() {
+			plan := p.plan()
+			if plan.widened != nil && unwritten() {
 				return plan.widened
 			}
-			return &fillerPlan{}
+			return cmp.Or(plan.named, &fillerPlan{})
 		}
 		wider.hold = func(h holder) bool {
-			h.guess = !slices.Contains(p.plan().derivations, h.derivation)
+			h.guess = h.derivation != "" && !slices.Contains(p.plan().derivations, h.derivation)
 			return p.hold(h)
 		}
 		if !wider.visit(ctx) {
@@ -241,7 +183,9 @@ func (p fillerPass) awaitLink(ctx context.Context, link *metadata.TopicLink) boo
 			return last, false
 		case filler != nil:
 			last = holder{name: name, state: "a filler in its source is behind", stuck: filler.Stuck}
-			if filler.Stuck {
+			if filler.Unstored {
+				last.state = fmt.Sprintf("its renamed fields need format version %d; finalize the upgrade", metadata.FlowVersion)
+			} else if filler.Stuck {
 				last.state = "a filler in its source is paused"
 			}
 			return last, false

@@ -20,6 +20,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/transforms/statestore"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
 const (
@@ -60,6 +61,7 @@ type Options struct {
 	Fillers Fillers
 	Image   func() *metadata.Image      // the newest
 	Refresh func(context.Context) error // waits until Image is current
+	Modules pipeline.ModuleSource
 	Store   *statestore.Store
 	Schemas *serde.Cache
 	Unpack  *record.Budget
@@ -78,6 +80,7 @@ type Manager struct {
 	versions    atomic.Uint64  // the source of status.version and rows.id
 	followers   sync.WaitGroup // and the passes over fillers
 	inspections atomic.Pointer[map[metadata.TopicID]inspection]
+	routes      namedRoutes
 
 	mu      sync.RWMutex // guards the fields below; cache does not change once a table exists
 	tables  map[metadata.TopicID]*table
@@ -88,7 +91,10 @@ type Manager struct {
 
 // NewManager returns a manager without copies. The caller closes it before the store.
 func NewManager(o Options) *Manager {
-	return &Manager{Options: o, epoch: time.Now(), tables: map[metadata.TopicID]*table{}, exports: map[exportKey]*catchUp{}}
+	return &Manager{
+		Options: o, epoch: time.Now(), routes: namedRoutes{modules: o.Modules},
+		tables: map[metadata.TopicID]*table{}, exports: map[exportKey]*catchUp{},
+	}
 }
 
 // use returns the table of a topic, and begins to load it if necessary.

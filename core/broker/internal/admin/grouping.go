@@ -96,14 +96,14 @@ func (g groupings) split(ctx context.Context, d *metadata.Derivation) (may, cert
 	return may, a.groups.Spans(g.Image.Topic(d.Topic), d)
 }
 
-// unordered reports whether a derivation lacks the repartitioning that its rows need: it predates that, or the flow around it has
-// changed.
+// mixesRows reports whether the rows of one new key can reach a derivation's outputs from several partitions.
+func (g groupings) mixesRows(ctx context.Context, d *metadata.Derivation) bool {
+	return g.Rekeys(ctx, d.Stages) && g.Image.Topic(d.Topic).Partitions > 1 || g.Merged(ctx, d.Topic)
+}
+
+// unordered reports whether a derivation lacks the repartitioning that its rows need.
 func (g groupings) unordered(ctx context.Context, d *metadata.Derivation) bool {
-	if d == nil {
-		return false
-	}
-	described, _ := g.Loader.ShuffleStages(ctx, g.Image, d.Stages) // the derivation reports the error
-	if mixes := shuffle.Has(described, "rekey") && g.Image.Topic(d.Topic).Partitions > 1; !mixes && !g.Merged(ctx, d.Topic) {
+	if d == nil || !g.mixesRows(ctx, d) {
 		return false
 	}
 	a, err := g.stored(ctx, d)
@@ -120,6 +120,9 @@ func (g groupings) warning(ctx context.Context, d *metadata.Derivation) (text st
 	may, certain := g.split(ctx, d)
 	if !certain && g.unordered(ctx, d) {
 		return "rows with new keys go to a compacted topic in the order in which they arrive, so an older row can replace a newer one; " +
+			"replay the derivation to put them in order", true
+	} else if !certain && d != nil && d.OrderedLate {
+		return "it wrote rows with new keys before their topic was compacted, so an older one of those can replace a newer one; " +
 			"replay the derivation to put them in order", true
 	} else if !may {
 		return "", false
@@ -157,7 +160,11 @@ func (svc *Derivations) group(ctx context.Context, c *metadata.PutDerivation) er
 	}
 	may, certain := g.split(ctx, old)
 	a.WasSplit = certain || may && !a.certain
-	if svc.agreesOnFlow(ctx, a) {
+	agreed, err := svc.agreesOnFlow(ctx, a)
+	if err != nil {
+		return err
+	}
+	if agreed {
 		c.Grouping = &a.Grouping
 	} else if a.Stateful && a.groups.Spans(source, old) && !a.WasSplit {
 		return errcode.New(errcode.UnsupportedVersion, "derivation %s groups records across the partitions of topic %s, which needs "+
@@ -168,8 +175,11 @@ func (svc *Derivations) group(ctx context.Context, c *metadata.PutDerivation) er
 
 // agreesOnFlow reports whether metadata.FlowVersion is agreed. It raises the version only for stages that need it, because
 // that rules out a downgrade.
-func (svc *Derivations) agreesOnFlow(ctx context.Context, a analysis) bool {
-	return svc.Meta.Image().AgreedVersion() >= metadata.FlowVersion || a.needsFlow && svc.Changes.AgreeIfKnown(ctx, metadata.FlowVersion)
+func (svc *Derivations) agreesOnFlow(ctx context.Context, a analysis) (bool, error) {
+	if a.needsFlow {
+		return svc.Changes.AgreeUnlessHeld(ctx, metadata.FlowVersion)
+	}
+	return svc.Meta.Image().AgreedVersion() >= metadata.FlowVersion, nil
 }
 
 // checkRows refuses a replay that could write an old row of a compacted topic without the newer one, which precedes its start.
@@ -208,7 +218,11 @@ func (svc *Derivations) alter(ctx context.Context, c metadata.AlterDerivation) (
 			if err != nil {
 				return metadata.Result{}, err
 			}
-			if svc.agreesOnFlow(ctx, a) {
+			agreed, err := svc.agreesOnFlow(ctx, a)
+			if err != nil {
+				return metadata.Result{}, err
+			}
+			if agreed {
 				replay.Grouping = &a.Grouping
 			}
 			if replay.Grouping != nil && c.Expected == nil {

@@ -143,14 +143,6 @@ func (s counting) expect(t *testing.T, n int, want string) {
 	brokertest.WantValues(t, brokertest.ReadN(t, s.Broker, "out", 0, n)[n-1:], want)
 }
 
-func (s counting) awaitPause(t *testing.T, reason string) {
-	t.Helper()
-	replicatest.Await(t, "the derivation pauses", func() bool {
-		d, err := s.Derivation(t.Context(), "out")
-		return err == nil && strings.Contains(d.PauseReason, reason) && d.SplitGroups
-	})
-}
-
 func TestRecordsWithoutKeysFormOneGroup(t *testing.T) {
 	s := newCounting(t)
 	s.put(t, "in", 0, nil)
@@ -160,7 +152,7 @@ func TestRecordsWithoutKeysFormOneGroup(t *testing.T) {
 
 // TestRecordWithoutKeyAfterOthers begins with a key in the partition that the broker would choose, or in the other one.
 func TestRecordWithoutKeyAfterOthers(t *testing.T) {
-	key := []byte("a")
+	key := disputedKey()
 	for _, partition := range []int32{0, 1} {
 		s := newCounting(t)
 		s.put(t, "in", partition, key)
@@ -182,12 +174,7 @@ func TestRecordWithoutKeyAfterOthers(t *testing.T) {
 		if s.check(err); d.SplitGroups || d.Paused {
 			t.Errorf("%+v", d)
 		}
-		err = s.Parts.Derivations.Topics.AlterBy(t.Context(), "in", api.TopicChange{Partitions: 3}, admin.Plan{ValidateOnly: true})
-		if partition == record.PartitionForKey(key, 2) {
-			s.check(err)
-		} else {
-			brokertest.WantError(t, err, errcode.InvalidPartitions)
-		}
+		s.check(s.Parts.Derivations.Topics.AlterBy(t.Context(), "in", api.TopicChange{Partitions: 3}, admin.Plan{ValidateOnly: true}))
 	}
 }
 
@@ -215,20 +202,6 @@ func TestMergedSourcesKeepAKeyTogether(t *testing.T) {
 		feed("kept")
 		s.expect(t, 2, `{"count":2}`)
 	}
-}
-
-func TestUpstreamChangeThatMovesKeys(t *testing.T) {
-	s, key := newCounting(t), []byte("a")
-	brokertest.MakeTopic(t, s.Broker, "origin", 2)
-	s.derive("origin", "in", api.Stage{Module: "pass"})
-	s.put(t, "origin", 1-record.PartitionForKey(key, 2), key)
-	s.expect(t, 1, `{"count":1}`)
-	s.derive("origin", "in", api.Stage{Module: "unique", Config: uniqueValues.Config}) // repartitioned, but keys stay in place
-	s.put(t, "origin", 1-record.PartitionForKey(key, 2), key)
-	s.expect(t, 2, `{"count":2}`)
-	s.derive("origin", "in", api.Stage{Module: "rekey", Config: []byte(`{"fields":["none"],"on_missing":"keep","on_invalid":"keep"}`)})
-	s.put(t, "origin", 1-record.PartitionForKey(key, 2), key)
-	s.awaitPause(t, "away from its state")
 }
 
 // Only a tick can close these windows, and it has the same key in each partition.

@@ -68,8 +68,7 @@ func (svc *Schemas) upgraded() bool { return svc.Meta.Image().AgreedVersion() >=
 
 // upgrade implements registry.Registry.Upgrade. Without any stage, a version of unknown age is rightly older than all of them.
 func (svc *Schemas) upgrade(ctx context.Context, field string) error {
-	_, err := svc.Changes.Propose(ctx, metadata.AgreeVersion{Version: metadata.FlowVersion})
-	if !errcode.Is(err, errcode.UnsupportedVersion) {
+	if agreed, err := svc.Changes.AgreeUnlessHeld(ctx, metadata.FlowVersion); agreed || err != nil {
 		return err
 	}
 	if image := svc.Meta.Image(); len(image.Pipelines())+len(image.Views())+len(image.Derivations()) == 0 {

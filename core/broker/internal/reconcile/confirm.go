@@ -47,6 +47,8 @@ func subjectOf(command metadata.Command) Subject {
 		return Subject{abi.PlaceDerivation, c.Name}
 	case metadata.AlterDerivation:
 		return Subject{abi.PlaceDerivation, c.Name}
+	case metadata.OrderRows:
+		return Subject{abi.PlaceDerivation, c.Name}
 	case metadata.DeleteDerivation:
 		return Subject{abi.PlaceDerivation, c.Name}
 	}

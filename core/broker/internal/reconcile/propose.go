@@ -30,6 +30,8 @@ type Proposer struct {
 	Lifetime   context.Context // of the broker
 	// Refuse, unless nil, makes the checks of a command that need more than the metadata.
 	Refuse func(context.Context, metadata.Command) error
+	// Prepare, unless nil, makes the changes that must precede a command, and returns the command to propose.
+	Prepare func(context.Context, metadata.Command) (metadata.Command, error)
 
 	Layout LayoutPause
 }
@@ -96,7 +98,15 @@ func (p *Proposer) Propose(ctx context.Context, c metadata.Command) (metadata.Re
 		}
 	}
 	if p.endsRoutes(c) {
-		p.AgreeIfKnown(ctx, metadata.FlowVersion)
+		if _, err := p.AgreeUnlessHeld(ctx, metadata.FlowVersion); err != nil {
+			return metadata.Result{}, err
+		}
+	}
+	if p.Prepare != nil {
+		var err error
+		if c, err = p.Prepare(ctx, c); err != nil {
+			return metadata.Result{}, err
+		}
 	}
 	r, err := p.Meta.Propose(ctx, c)
 	if err == nil {
@@ -222,11 +232,20 @@ func (p *Proposer) AgreeIfKnown(ctx context.Context, version int) bool {
 	if p.Meta.Image().AgreedVersion() >= version {
 		return true
 	}
-	if !p.Meta.Format().Permits(version) {
-		return false
-	}
 	ctx, cancel := context.WithTimeout(ctx, request.LookupWait)
 	defer cancel()
+	agreed, _ := p.AgreeUnlessHeld(ctx, version) // the next call retries
+	return agreed
+}
+
+// AgreeUnlessHeld is AgreeIfKnown for a caller that may do without the version only if a hold or an older broker rules it out.
+func (p *Proposer) AgreeUnlessHeld(ctx context.Context, version int) (agreed bool, _ error) {
+	if agreed = p.Meta.Image().AgreedVersion() >= version; agreed || !p.Meta.Format().Permits(version) {
+		return agreed, nil
+	}
 	_, err := p.Propose(ctx, metadata.AgreeVersion{Version: version})
-	return err == nil // the next call retries
+	if errcode.Is(err, errcode.UnsupportedVersion) {
+		return false, nil
+	}
+	return err == nil, err
 }

@@ -1,6 +1,7 @@
 package tables_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/plugins"
+	"github.com/wasmill/wasmill/wasm/javascript"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
@@ -22,6 +24,14 @@ func (s site) derive(source, output string, stages ...api.Stage) {
 	}
 	_, _, err := s.PutDerivation(s.t.Context(), source, api.DerivationSpec{Topic: source, Output: output, Stages: stages}, nil)
 	s.must(err)
+}
+
+// script stores a module whose transform function has a body.
+func (s site) script(name, body string) api.Stage {
+	s.t.Helper()
+	wasm, err := javascript.Module(name, []byte("export function transform(record, out) { "+body+" }"))
+	s.must(err)
+	return brokertest.Push(s.t, s.Broker, name, wasm)
 }
 
 func (s site) pause(name string, paused bool) {
@@ -140,18 +150,45 @@ func TestAJoinWaitsForTheFirstRecordOfAComputedRoute(t *testing.T) {
 	for _, name := range []string{"raw", "rest", "derived", "unrelated", wasmtest.CommandTopic} {
 		brokertest.MakeTopic(t, s.Broker, name, 1)
 	}
-	s.derive("raw", "rest")
-	s.derive("unrelated", "rest")
+	byKey := s.script("by-key", `out.emit({topic: record.key, key: "a"});`)
+	s.derive("raw", "rest", byKey)
+	s.derive("unrelated", "rest", byKey)
 	s.derive(wasmtest.CommandTopic, "rows", brokertest.Push(t, s.Broker, "second-byte", wasmtest.Commands(1)))
 	s.derive("probes", "derived", s.stage)
 	s.pause("raw", true)
-	s.putAt("raw", 0, 1, "a", "x1")
+	s.putAt("raw", 0, 1, wasmtest.CommandTopic, "x1")
 	s.probe("a")
 	s.awaitWait(0, `waiting for derivation "raw" (paused), which may fill table "rows"; list the routes of the stages that run your own modules`)
 	s.pause("unrelated", true)
-	s.putAt("unrelated", 0, 1, "b", "2") // it stops counting once the route is known
+	s.putAt("unrelated", 0, 1, "rest", "2") // it stops counting once the route is known
 	s.pause("raw", false)
 	brokertest.WantValues(t, brokertest.ReadN(t, s.Broker, "derived", 0, 1), "x1")
+}
+
+func TestAJoinWaitsForAModuleThatNamesAFilledTable(t *testing.T) {
+	s := start(t, broker.Options{}, 1)
+	for _, name := range []string{"script", "compiled", "unrelated", "rest", "derived", wasmtest.CommandTopic} {
+		brokertest.MakeTopic(t, s.Broker, name, 1)
+	}
+	s.derive("script", "rest", s.script("router", `out.route('rows');`))
+	s.derive("unrelated", "rest", s.script("filter", `if (record.json().rows) out.keep();`))
+	s.derive("compiled", "rest")
+	s.derive(wasmtest.CommandTopic, "rows", brokertest.Push(t, s.Broker, "second-byte", wasmtest.Commands(1)))
+	s.putAt(wasmtest.CommandTopic, 0, 1, "a", "x0")
+	s.derive("probes", "derived", s.stage)
+	s.pause("unrelated", true)
+	s.putAt("unrelated", 0, 1, "a", "{}")
+
+	var want []string
+	for n, name := range []string{"script", "compiled"} {
+		want = append(want, fmt.Sprint("x", n+1))
+		s.pause(name, true)
+		s.putAt(name, 0, 1, "a", want[n])
+		s.probe("a")
+		s.awaitWait(int64(n), `waiting for derivation "`+name+`" (paused), which may fill table "rows"; list the routes of the stages that run your own modules`)
+		s.pause(name, false)
+		brokertest.WantValues(t, brokertest.ReadN(t, s.Broker, "derived", 0, n+1), want...)
+	}
 }
 
 // With ACLs, a stage's routes are all topics that its author may write.

@@ -55,6 +55,12 @@ func DecodeOriginal(field []byte) (Original, bool) {
 	return Original{int32(binary.BigEndian.Uint32(field)), binary.BigEndian.Uint64(field[4:]), field[12]&1 != 0}, true
 }
 
+// Unstored is what a copy lacks of its Original while a hold or an older broker keeps the cluster below metadata.FlowVersion.
+type Unstored struct {
+	Fed     bool `json:"fed,omitempty"`
+	Aliases bool `json:"aliases,omitempty"`
+}
+
 // maxHops bounds the links that a question passes.
 const maxHops = 16
 
@@ -69,7 +75,7 @@ type Question struct {
 	IdleTimeout time.Duration `json:"idle_timeout_ns,omitempty"`
 	// Growth asks for the boundaries of added partitions.
 	Growth bool `json:"growth,omitempty"`
-	// Aliases asks for the other names of fields in the topic's plain JSON.
+	// Aliases asks for the other names of fields in the topic's plain JSON, and for Original.Fed.
 	Aliases bool `json:"aliases,omitempty"`
 	// Forwards asks whether the topic's records reach a sink. A Kafka sink asks it, without any other member.
 	Forwards bool `json:"forwards,omitempty"`
@@ -99,6 +105,7 @@ type Answer struct {
 	Lanes      []Lane   `json:"lanes,omitempty"`
 	Growth     []Growth `json:"growth,omitempty"`
 	Forwards   bool     `json:"forwards,omitempty"`
+	Fed        bool     `json:"fed,omitempty"`
 	// AliasDigest identifies Aliases, also in the response to a fetch. It is 0 if there are none.
 	AliasDigest uint64         `json:"alias_digest,omitempty"`
 	Aliases     []schema.Alias `json:"aliases,omitempty"`
@@ -107,6 +114,8 @@ type Answer struct {
 // Filler describes what a source waits for. It has no name, because the link's user may not describe it.
 type Filler struct {
 	Stuck bool `json:"stuck,omitempty"` // only a user can end the wait
+	// Unstored is set by the link, not by the source, if the topic has Unstored.Aliases.
+	Unstored bool `json:"-"`
 }
 
 // Lane is the event time of the writers of one partition.

@@ -1,0 +1,101 @@
+package admin_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
+	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/replica/replicatest"
+	"github.com/wasmill/wasmill/wasm/javascript"
+)
+
+// keyPlacedBy returns a key that exactly some partitioners put into the first of two partitions.
+func keyPlacedBy(partitioners metadata.Partitioners) []byte {
+	for n := 0; ; n++ {
+		if key := fmt.Append(nil, "key", n); shuffle.RuleOut(metadata.AllPartitioners, key, 1, 2) == partitioners {
+			return key
+		}
+	}
+}
+
+// disputedKey belongs into partition 0 for librdkafka alone.
+func disputedKey() []byte { return keyPlacedBy(metadata.CRC32) }
+
+func (s counting) stored() *metadata.Derivation { return s.Parts.Meta.Image().Derivation("out") }
+
+func TestASecondPartitionerKeepsTheTotals(t *testing.T) {
+	for _, first := range []metadata.Partitioners{metadata.Murmur2, metadata.CRC32, metadata.FNV1a} {
+		s, key := newCounting(t), keyPlacedBy(first)
+		s.put(t, "in", 0, key)
+		s.put(t, "in", 0, key)
+		s.expect(t, 2, `{"count":2}`)
+		if d := s.stored(); d.Shuffle != nil {
+			t.Errorf("partitioner %d alone has repartitioned the derivation: %+v", first, d)
+		}
+		s.put(t, "in", 1, key)
+		s.expect(t, 3, `{"count":3}`)
+		s.put(t, "in", 0, key)
+		s.expect(t, 4, `{"count":4}`)
+	}
+}
+
+func TestTotalsStayInTheirOutputPartition(t *testing.T) {
+	s, key := newCounting(t), disputedKey()
+	brokertest.MakeTopic(t, s.Broker, "totals", 2)
+	s.derive("in", "totals", api.Stage{Module: "aggregate"})
+	s.put(t, "in", 0, key)
+	brokertest.ReadN(t, s.Broker, "totals", 0, 1)
+	s.put(t, "in", 1, key)
+	brokertest.WantValues(t, brokertest.ReadN(t, s.Broker, "totals", 0, 2), `{"count":1}`, `{"count":2}`)
+}
+
+func TestAnUnknownPartitionerKeepsTheTotals(t *testing.T) {
+	s, key := newCounting(t), keyPlacedBy(0)
+	for n := range 4 {
+		s.put(t, "in", int32(n%2), key)
+		s.expect(t, n+1, fmt.Sprintf(`{"count":%d}`, n+1))
+	}
+}
+
+var rekeyInPlace = api.Stage{Module: "rekey", Config: []byte(`{"fields":["none"],"on_missing":"keep","on_invalid":"keep"}`)}
+
+func TestUpstreamChangeThatMovesKeys(t *testing.T) {
+	s, key := newCounting(t), disputedKey()
+	brokertest.MakeTopic(t, s.Broker, "origin", 2)
+	// unique is repartitioned, but keys stay in place.
+	for n, stage := range []api.Stage{{Module: "pass"}, uniqueValues, rekeyInPlace} {
+		s.derive("origin", "in", stage)
+		s.put(t, "origin", 0, key)
+		s.expect(t, n+1, fmt.Sprintf(`{"count":%d}`, n+1))
+	}
+}
+
+// A module of the user may keep its state by something else that the producers partition by.
+func TestAModuleFollowsAnUnknownPartitioner(t *testing.T) {
+	s, key := counting{newGroupingSandbox(t)}, keyPlacedBy(0)
+	wasm, err := javascript.Module("count.js", []byte(`export function transform(record, out) {
+		const count = Number(wasmill.state.get("all")) + 1;
+		wasmill.state.put("all", count);
+		out.keepValue({count});
+	}`))
+	s.check(err)
+	brokertest.MakeTopic(t, s.Broker, "origin", 2)
+	s.derive("origin", "in", api.Stage{Module: "pass"})
+	s.derive("in", "out", brokertest.Push(t, s.Broker, "count", wasm))
+	s.put(t, "origin", 0, key)
+	s.put(t, "origin", 0, disputedKey())
+	s.expect(t, 2, `{"count":2}`)
+	if d := s.stored(); d.Shuffle != nil {
+		t.Errorf("it is repartitioned: %+v", d)
+	}
+	s.derive("origin", "in", rekeyInPlace)
+	s.put(t, "origin", 0, key)
+	replicatest.Await(t, "the derivation pauses", func() bool {
+		d, err := s.Derivation(t.Context(), "out")
+		return err == nil && strings.Contains(d.PauseReason, "away from its state") && d.SplitGroups
+	})
+}

@@ -1,0 +1,70 @@
+package admin
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/wasm/abi"
+)
+
+// RowOrder repartitions the derivations that a change of the flow gives rows with new keys for a compacted topic. See
+// metadata.Grouping.Orders.
+type RowOrder struct{ Topics *Topics }
+
+// Prepare is reconcile.Proposer.Prepare. An existing derivation runs its new version everywhere before the change, because it
+// must remember the first row. One that a switch sets is repartitioned within that switch.
+func (o RowOrder) Prepare(ctx context.Context, c metadata.Command) (metadata.Command, error) {
+	image := o.Topics.Meta.Image()
+	if image.AgreedVersion() < metadata.FlowVersion || !o.mayMixRows(ctx, image, c) {
+		return c, nil
+	}
+	next, _, err := metadata.Apply(image, metadata.Entry{At: time.Now(), Command: c})
+	if err != nil {
+		return c, nil // the proposal reports it
+	}
+	before, after := o.Topics.groupings(image), o.Topics.groupings(next)
+	for _, d := range next.Derivations() {
+		old := image.Derivation(d.Name)
+		if !after.unordered(ctx, d) || before.unordered(ctx, old) {
+			continue
+		}
+		a, err := after.stored(ctx, d)
+		if err != nil {
+			return nil, err
+		}
+		order := metadata.OrderRows{Name: d.Name, Version: d.Version, Grouping: a.Grouping, Late: old != nil && before.mixesRows(ctx, old)}
+		if old != nil && old.Version == d.Version {
+			if _, err := o.Topics.Changes.Serve(ctx, order, ""); err != nil {
+				return nil, err
+			}
+		} else if s, ok := c.(metadata.SwitchFlow); ok {
+			s.Commands = append(slices.Clip(s.Commands), order)
+			c = s
+		}
+	}
+	return c, nil
+}
+
+// mayMixRows spares most commands the comparison of two flows.
+func (o RowOrder) mayMixRows(ctx context.Context, image *metadata.Image, c metadata.Command) bool {
+	var added []metadata.Stage
+	switch c := c.(type) {
+	case metadata.SwitchFlow:
+		return true
+	case metadata.PutDerivation:
+		added, _ = image.ResolveStages(abi.PlaceDerivation, c.Topic, c.Stages) // the proposal reports an error
+	case metadata.CreateTopic:
+		if catalog.RefuseInternal(c.Name) != nil {
+			return false
+		}
+	case metadata.AlterTopic, metadata.DeleteDerivation, metadata.NoteRoutes:
+	default:
+		return false
+	}
+	p := transform.Placement{Loader: o.Topics.Writer.Loader, Image: image}
+	return p.Rekeys(ctx, added) || slices.ContainsFunc(image.Derivations(), func(d *metadata.Derivation) bool { return p.Rekeys(ctx, d.Stages) })
+}
