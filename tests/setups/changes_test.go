@@ -68,7 +68,8 @@ func planReplay(g *generator) *change {
 	}}
 }
 
-// planPauseOnError inserts a stage that stops a derivation, and removes it after the derivation has stopped.
+// planPauseOnError inserts a stage that stops a derivation, and removes it after the derivation has stopped. In every
+// second round, it first skips the record.
 func planPauseOnError(g *generator) *change {
 	n := oneOf(g, those(g.nodes, func(n *node) bool { return isDerivation(n) && !n.replayable }))
 	if n == nil {
@@ -76,12 +77,38 @@ func planPauseOnError(g *generator) *change {
 	}
 	repaired := n.draw()
 	stages := slices.Insert(slices.Clone(repaired), g.IntN(len(repaired)), rejectIn(g.span(), client.OnErrorPause))
+	skips := len(g.rounds)%2 == 1
+	if skips {
+		g.kinds["skip a paused record"] = true
+	}
 	return &change{text: "in " + n.name + describe(stages), during: func(r *run) { r.put(n, stages) }, after: func(r *run) {
 		for _, upstream := range those(r.nodes[:slices.Index(r.nodes, n)+1], isDerivation) {
 			r.await(upstream)
 		}
+		if skips {
+			r.skip(n)
+			r.await(n)
+		}
 		r.put(n, repaired)
 	}}
+}
+
+// skip discards the record at which a derivation has paused, if there is one.
+func (r *run) skip(n *node) {
+	var at *client.RecordPosition
+	r.until("skip a record of "+n.name, func() error {
+		s, err := r.status(n)
+		if err != nil || s.PausedRecord == nil || at != nil && *at != *s.PausedRecord { // an earlier attempt has succeeded
+			return err
+		}
+		at = s.PausedRecord
+		log := n.source.log[at.Partition]
+		if i := slices.IndexFunc(log, func(m record) bool { return m.offset == at.Offset }); i >= 0 {
+			n.skipped = log[i].Event.ID
+		}
+		_, err = r.client.AlterDerivation(r.ctx, n.name, client.DerivationChange{Skip: &client.RecordSkip{Partition: at.Partition, Offset: at.Offset}})
+		return err
+	})
 }
 
 func planBacklog(g *generator) *change {

@@ -59,6 +59,7 @@ type node struct {
 	replayed  []input // the dead letters that this round has replayed
 	done      int     // the number of dead letters that later replays skip
 	marked    []int64 // the offsets of the dead letters that were replayed to the output
+	skipped   string  // the id of the event that a user has skipped last
 	discarded int64   // the count in its account after the previous round
 }
 

@@ -174,7 +174,7 @@ func (t *trial) run(index int, m message) {
 	next, problem := s.apply(t, m)
 	switch {
 	case problem == none:
-	case s.onError == "pause":
+	case s.onError == "pause" && t.input.Event.ID != t.node.skipped:
 		t.note(paused)
 	case s.onError == "dead_letter":
 		m.Stage = strconv.Itoa(index)

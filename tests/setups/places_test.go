@@ -50,10 +50,11 @@ var inDerivation = &place{
 
 // status is the part of a response of get that the test reads.
 type status struct {
-	Account     *client.Account
-	Progress    []client.DerivationProgress
-	PauseReason string `json:"pause_reason"`
-	Repartition *struct{ Pending int64 }
+	Account      *client.Account
+	Progress     []client.DerivationProgress
+	PauseReason  string                 `json:"pause_reason"`
+	PausedRecord *client.RecordPosition `json:"paused_record"`
+	Repartition  *struct{ Pending int64 }
 }
 
 func (r *run) status(n *node) (s status, err error) {

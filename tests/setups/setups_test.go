@@ -124,7 +124,7 @@ func TestEveryKind(t *testing.T) {
 		formats.names(), stageKinds.names(), redactions.names(), pipelines.names(), branches.names(), changes.names(),
 		producers.names(), consumers.names(), encoders.names(),
 		[]string{
-			"chain of derivations", "split in a pipeline", "replay in a pipeline", "replay in a derivation",
+			"skip a paused record", "chain of derivations", "split in a pipeline", "replay in a pipeline", "replay in a derivation",
 			"aborted HTTP transaction", "aborted Kafka transaction", "rename a masked field in Avro", "rename a masked field in Protobuf",
 			"lookup in a pipeline", "lookup in a view", "lookup in a derivation", "deleted row", "aborted row",
 			"rows in JSON", "rows in Avro", "rows in Protobuf", "encode as Avro", "encode as Protobuf",
