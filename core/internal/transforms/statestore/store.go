@@ -3,7 +3,6 @@
 package statestore
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -13,19 +12,34 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/wasmill/wasmill/core/errcode"
 )
 
-const (
-	maxOpenFiles = 128
-	minShare     = 256 << 10
-)
+const minShare = 256 << 10
 
 var errClosed = errcode.New(errcode.ShuttingDown, "the state store is closed: the broker is shutting down")
+
+// database is the part of Pebble that a Store uses. No field or method of Store, Copy or Batch may name Pebble's DB or
+// Batch: every package that reaches those types, even through unexported fields, compiles Pebble's generic types again.
+type database interface {
+	// get returns a value that the caller owns, or nil.
+	get(key []byte) ([]byte, error)
+	// scan visits from <= key < to in order, until visit returns false. The slices are valid only during the visit.
+	scan(from, to []byte, visit func(key, value []byte) bool) error
+	newChanges() changes
+	deleteRange(from, to []byte) error
+	startFlush() error
+	Close() error
+}
+
+// changes is an atomic write to a database. It copies keys and values.
+type changes interface {
+	set(key, value []byte)
+	delete(key []byte)
+	apply() error
+}
 
 // Store holds the local copies of one broker. It opens its database on first use. Safe for concurrent use.
 type Store struct {
@@ -41,7 +55,7 @@ type Store struct {
 	closed bool
 
 	opening sync.Mutex // covers the fields below; db does not change once a copy exists
-	db      *pebble.DB
+	db      database
 	copies  uint32 // made so far
 }
 
@@ -83,25 +97,10 @@ func (s *Store) NewCopy() (*Copy, error) {
 }
 
 func (s *Store) openLocked() error {
-	o := &pebble.Options{
-		FS: s.disk, Logger: pebbleLogger{s.logger}, DisableWAL: true, MaxOpenFiles: maxOpenFiles,
-		FormatMajorVersion: pebble.FormatNewest,
-		// Pebble counts its two memtables against the cache.
-		CacheSize: s.memory / 2, MemTableSize: uint64(min(s.memory/8, 64<<20)),
-		// Each compaction of level 0 rewrites the base level, so it is small and they are rare.
-		L0CompactionThreshold: 8, L0StopWritesThreshold: 32, LBaseMaxBytes: 16 << 20,
-		// The default ends the process. The failed read makes its task rebuild the copy.
-		EventListener: &pebble.EventListener{DataCorruption: func(info pebble.DataCorruptionInfo) {
-			s.logger.Error("a local copy of derivation state is damaged", "file", info.Path, "error", info.Details)
-		}},
-	}
-	// With the default of 2 MiB, a large copy has more files than may be open, and most reads have to open one.
-	o.TargetFileSizes[0], o.TargetFileSizes[1], o.TargetFileSizes[2] = 8<<20, 8<<20, 16<<20
-	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
 	if err := errors.Join(s.disk.RemoveAll(s.dir), s.disk.MkdirAll(s.dir, 0o700)); err != nil {
 		return err
 	}
-	db, err := pebble.Open(s.dir, o)
+	db, err := openPebble(s.disk, s.dir, s.memory, s.logger)
 	if err == nil {
 		s.db = db
 		s.disk.beginRetries()
@@ -122,7 +121,7 @@ func (s *Store) Close() error {
 	return errors.Join(s.db.Close(), s.disk.RemoveAll(s.dir))
 }
 
-func (s *Store) use(do func(*pebble.DB) error) error {
+func (s *Store) use(do func(database) error) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.closed {
@@ -133,7 +132,7 @@ func (s *Store) use(do func(*pebble.DB) error) error {
 
 // write returns early if ctx ends or the disk refuses writes: Pebble would block until it accepts them. The write may
 // then still happen.
-func (s *Store) write(ctx context.Context, do func(*pebble.DB) error) error {
+func (s *Store) write(ctx context.Context, do func(database) error) error {
 	stuck, done := s.disk.stuck(), make(chan error, 1)
 	if stuck.Err() != nil {
 		return storageError(context.Cause(stuck))
@@ -171,56 +170,42 @@ func (c *Copy) Get(key []byte) (value []byte, err error) {
 	if f := c.filter.Load(); f != nil && !f.mayHave(key) {
 		return nil, nil
 	}
-	err = c.store.use(func(db *pebble.DB) error {
-		found, closer, err := db.Get(c.key(string(key)))
-		if errors.Is(err, pebble.ErrNotFound) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		value = bytes.Clone(found)
-		return closer.Close()
+	err = c.store.use(func(db database) error {
+		value, err = db.get(c.key(string(key)))
+		return err
 	})
 	return value, err
 }
 
 // Scan visits the entries with from <= key < to in order, until visit returns false. visit may call Get.
 func (c *Copy) Scan(from, to string, visit func(key, value []byte) bool) error {
-	return c.store.use(func(db *pebble.DB) error {
-		it, err := db.NewIter(&pebble.IterOptions{LowerBound: c.key(from), UpperBound: c.key(to)})
-		if err != nil {
-			return err
-		}
-		for more := it.First(); more; {
-			more = visit(it.Key()[len(c.prefix):], it.Value()) && it.Next()
-		}
-		return it.Close()
+	return c.store.use(func(db database) error {
+		return db.scan(c.key(from), c.key(to), func(key, value []byte) bool { return visit(key[len(c.prefix):], value) })
 	})
 }
 
 // Batch collects changes of a copy. A copy has one writer at a time.
 type Batch struct {
 	copy  *Copy
-	batch *pebble.Batch
+	batch changes
 	key   []byte
 }
 
 // NewBatch returns an empty batch.
-func (c *Copy) NewBatch() *Batch { return &Batch{copy: c, batch: new(pebble.Batch)} }
+func (c *Copy) NewBatch() *Batch { return &Batch{copy: c, batch: c.store.db.newChanges()} }
 
 // Set copies a change. A nil value deletes.
 func (b *Batch) Set(key, value []byte) {
 	b.key = append(append(b.key[:0], b.copy.prefix...), key...)
 	f := b.copy.filter.Load()
 	if value == nil {
-		_ = b.batch.Delete(b.key, nil) // only an indexed batch can fail
+		b.batch.delete(b.key)
 		if f != nil {
 			f.deleted++
 		}
 		return
 	}
-	_ = b.batch.Set(b.key, value, nil)
+	b.batch.set(b.key, value)
 	if f != nil {
 		f.add(key)
 	}
@@ -228,7 +213,7 @@ func (b *Batch) Set(key, value []byte) {
 
 // Apply writes the changes atomically. After an error the copy must be dropped.
 func (b *Batch) Apply(ctx context.Context) error {
-	return b.copy.store.write(ctx, func(db *pebble.DB) error { return db.Apply(b.batch, pebble.NoSync) })
+	return b.copy.store.write(ctx, func(database) error { return b.batch.apply() })
 }
 
 // Drop deletes the copy in the background. It must not be called concurrently with Store.Close.
@@ -238,10 +223,10 @@ func (c *Copy) Drop() {
 	s.drops.Go(func() {
 		s.writer <- struct{}{}
 		defer func() { <-s.writer }()
-		err := s.use(func(db *pebble.DB) error {
-			err := db.DeleteRange(c.prefix, c.key("\xff"), pebble.NoSync)
+		err := s.use(func(db database) error {
+			err := db.deleteRange(c.prefix, c.key("\xff"))
 			if err == nil && !s.disk.abandoned() {
-				_, err = db.AsyncFlush() // frees the space
+				err = db.startFlush() // frees the space
 			}
 			return err
 		})
@@ -249,17 +234,4 @@ func (c *Copy) Drop() {
 			s.logger.Warn("cannot delete a local copy of derivation state; a restart frees its space", "error", err)
 		}
 	})
-}
-
-// pebbleLogger reports Pebble's errors. Its Fatalf does not end the process, because the database is only a cache.
-type pebbleLogger struct{ logger *slog.Logger }
-
-func (pebbleLogger) Infof(string, ...any) {}
-
-func (l pebbleLogger) Errorf(format string, args ...any) {
-	l.logger.Warn("the local store of derivation state reports an error", "error", fmt.Sprintf(format, args...))
-}
-
-func (l pebbleLogger) Fatalf(format string, args ...any) {
-	l.logger.Error("the local store of derivation state failed; restart the broker", "error", fmt.Sprintf(format, args...))
 }

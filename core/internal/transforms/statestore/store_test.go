@@ -155,7 +155,7 @@ func TestFailedSyncsAreHarmless(t *testing.T) {
 	})))
 	b := c.NewBatch()
 	b.Set([]byte("key"), []byte("value"))
-	if err := errors.Join(b.Apply(t.Context()), c.store.db.Flush()); err != nil {
+	if err := errors.Join(b.Apply(t.Context()), c.store.db.(pebbleDB).Flush()); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := c.Get([]byte("key")); err != nil || string(got) != "value" {
