@@ -5,9 +5,6 @@ package state
 import (
 	"bytes"
 	"iter"
-	"strings"
-
-	"github.com/RaduBerinde/btreemap"
 )
 
 // Base is the content of the last checkpoint.
@@ -58,7 +55,7 @@ type Table struct {
 
 	changed int // bytes of the keys and values of dirty
 	dirty   []*entry
-	sorted  *btreemap.BTreeMap[string, *entry] // of dirty[:indexed]; only scans pay for the order
+	sorted  index // of dirty[:indexed]; only scans pay for the order
 	indexed int
 	undo    []change
 
@@ -70,7 +67,7 @@ type Table struct {
 func NewTable(base Base, usage Usage) *Table {
 	return &Table{
 		base: base, usage: usage, limit: defaultLimit, entries: map[string]*entry{}, stages: map[string]*Stage{},
-		sorted: btreemap.New[string, *entry](16, strings.Compare),
+		sorted: newIndex(),
 	}
 }
 
@@ -175,14 +172,11 @@ func (t *Table) first(from, to string, accept func(value []byte) bool) (key stri
 		return "", nil
 	}
 	for _, e := range t.dirty[t.indexed:] {
-		t.sorted.ReplaceOrInsert(e.key, e)
+		t.sorted.add(e)
 	}
 	t.indexed = len(t.dirty)
-	for _, e := range t.sorted.Ascend(btreemap.GE(from), btreemap.LT(to)) {
-		if e.value != nil && accept(e.value) {
-			key, value, to = e.key, e.value, e.key
-			break
-		}
+	if e := t.sorted.first(from, to, accept); e != nil {
+		key, value, to = e.key, e.value, e.key
 	}
 	if t.base == nil || from == to {
 		return key, value
@@ -251,7 +245,7 @@ func (t *Table) Checkpointed() {
 		}
 	}
 	t.dirty, t.changed, t.indexed, t.undo = nil, 0, 0, nil
-	t.sorted.Clear(false)
+	t.sorted.clear()
 }
 
 // Sweep deletes the expired values among the next entries of the base, and starts over at its end. Modules cannot
