@@ -49,7 +49,7 @@ func (l *Link) query(ctx context.Context, topics []*metadata.Topic, q *linkquery
 		}
 	}
 	for broker, epochs := range byLeader {
-		to := &questioner{to: l.source.client.Broker(int(broker)), question: q}
+		to := &questioner{to: l.source.client.broker(broker), question: q}
 		listed := listOffsets(ctx, to, epochs, latest)
 		for p := range epochs {
 			if err := listed[p].err; err != nil {

@@ -33,10 +33,21 @@ const (
 )
 
 // source sends requests to the source cluster. It is safe for concurrent use.
-type source struct{ client *kgo.Client }
+type source struct{ client kafkaClient }
+
+// kafkaClient hides kgo.Client, so that the packages that use a link do not compile franz-go's generic types again.
+type kafkaClient interface {
+	kmsg.Requestor
+	broker(id int32) kmsg.Requestor
+	Close()
+}
+
+type franzClient struct{ *kgo.Client }
+
+func (c franzClient) broker(id int32) kmsg.Requestor { return c.Broker(int(id)) }
 
 func newSource(c api.KafkaConnection, dialer *outbound.Dialer, secrets outbound.Secrets) (*source, error) {
-	options, err := dialer.KafkaOptions(c, secrets)
+	options, err := outbound.KafkaOptions(dialer, c, secrets)
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +61,7 @@ func newSource(c api.KafkaConnection, dialer *outbound.Dialer, secrets outbound.
 	if err != nil {
 		return nil, invalid("cannot use the connection settings: %w", err)
 	}
-	return &source{client}, nil
+	return &source{franzClient{client}}, nil
 }
 
 // ask sends a request to any broker, or to those that franz-go finds responsible.

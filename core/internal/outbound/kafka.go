@@ -43,7 +43,8 @@ func CheckKafka(c api.KafkaConnection) error {
 }
 
 // KafkaOptions configure a franz-go client. The allow list also applies to the brokers that the cluster advertises.
-func (d *Dialer) KafkaOptions(c api.KafkaConnection, s Secrets) ([]kgo.Opt, error) {
+// It is not a method, because every package that reaches a Dialer would then compile franz-go's generic types again.
+func KafkaOptions(d *Dialer, c api.KafkaConnection, s Secrets) ([]kgo.Opt, error) {
 	if err := CheckKafka(c); err != nil {
 		return nil, err
 	}

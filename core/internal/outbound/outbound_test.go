@@ -158,7 +158,7 @@ func TestAdvertisedKafkaBrokersNeedPermission(t *testing.T) {
 	cluster := must(kfake.NewCluster(kfake.NumBrokers(2), kfake.EnableSASL(), kfake.Superuser(api.SASLScramSHA512, "ann", "correct horse")))(t)
 	defer cluster.Close()
 	addresses := cluster.ListenAddrs()
-	options := must(must(NewDialer(addresses[:1]))(t).KafkaOptions(api.KafkaConnection{
+	options := must(KafkaOptions(must(NewDialer(addresses[:1]))(t), api.KafkaConnection{
 		Brokers: addresses[:1], SASL: &api.KafkaSASL{Mechanism: api.SASLScramSHA512, User: "ann", PasswordSecret: "password"},
 	}, Secrets{"password": "correct horse"}))(t)
 	c := must(kgo.NewClient(options...))(t)

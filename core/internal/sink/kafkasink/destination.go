@@ -44,7 +44,7 @@ type Destination struct {
 }
 
 func newDestination(o sink.Env) (sink.Destination, error) {
-	options, err := o.Dialer.KafkaOptions(o.Spec.Kafka.Connection, o.Secrets)
+	options, err := outbound.KafkaOptions(o.Dialer, o.Spec.Kafka.Connection, o.Secrets)
 	if err != nil {
 		return nil, err
 	}
