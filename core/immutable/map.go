@@ -16,6 +16,8 @@ const parts = 256
 var seed = maphash.MakeSeed()
 
 // Map is an immutable map. The zero value is empty. Safe for concurrent use; copying it is cheap.
+//
+// Its helpers are functions, because every package that reaches a Map compiles all methods for each K and V again.
 type Map[K comparable, V any] struct {
 	parts *[parts]*part[K, V] // nil when the map is empty; a part is nil when it is
 	size  int
@@ -66,9 +68,9 @@ func (m Map[K, V]) Lookup(key K) (value V, ok bool) {
 
 // With is the map with a value for a key, in place of any other.
 func (m Map[K, V]) With(key K, value V) Map[K, V] {
-	changed := m.copied(key)
+	changed := copied(m, key)
 	changed[key] = value
-	return m.replaced(key, changed)
+	return replaced(m, key, changed)
 }
 
 // Without is the map without a key.
@@ -76,13 +78,13 @@ func (m Map[K, V]) Without(key K) Map[K, V] {
 	if _, ok := m.Lookup(key); !ok {
 		return m
 	}
-	changed := m.copied(key)
+	changed := copied(m, key)
 	delete(changed, key)
-	return m.replaced(key, changed)
+	return replaced(m, key, changed)
 }
 
 // copied is the entries of the part that a key lies in, for a change.
-func (m Map[K, V]) copied(key K) map[K]V {
+func copied[K comparable, V any](m Map[K, V], key K) map[K]V {
 	if m.parts != nil {
 		if p := m.parts[place(key)]; p != nil {
 			return maps.Clone(p.entries)
@@ -92,7 +94,7 @@ func (m Map[K, V]) copied(key K) map[K]V {
 }
 
 // replaced is the map with other entries in the part that a key lies in.
-func (m Map[K, V]) replaced(key K, entries map[K]V) Map[K, V] {
+func replaced[K comparable, V any](m Map[K, V], key K, entries map[K]V) Map[K, V] {
 	next := Map[K, V]{parts: new([parts]*part[K, V]), size: m.size + len(entries)}
 	if m.parts != nil {
 		*next.parts = *m.parts
@@ -135,17 +137,17 @@ func Differing[K comparable, V any](a, b Map[K, V], equal func(a, b V) bool) ite
 			return
 		}
 		for i := range parts {
-			inA, inB := a.part(i), b.part(i)
+			inA, inB := partAt(a, i), partAt(b, i)
 			if inA == inB {
 				continue
 			}
-			for key, value := range inA.all() {
-				if other, ok := inB.all()[key]; (!ok || !equal(value, other)) && !yield(key) {
+			for key, value := range entriesOf(inA) {
+				if other, ok := entriesOf(inB)[key]; (!ok || !equal(value, other)) && !yield(key) {
 					return
 				}
 			}
-			for key := range inB.all() {
-				if _, ok := inA.all()[key]; !ok && !yield(key) {
+			for key := range entriesOf(inB) {
+				if _, ok := entriesOf(inA)[key]; !ok && !yield(key) {
 					return
 				}
 			}
@@ -153,14 +155,14 @@ func Differing[K comparable, V any](a, b Map[K, V], equal func(a, b V) bool) ite
 	}
 }
 
-func (m Map[K, V]) part(i int) *part[K, V] {
+func partAt[K comparable, V any](m Map[K, V], i int) *part[K, V] {
 	if m.parts == nil {
 		return nil
 	}
 	return m.parts[i]
 }
 
-func (p *part[K, V]) all() map[K]V {
+func entriesOf[K comparable, V any](p *part[K, V]) map[K]V {
 	if p == nil {
 		return nil
 	}
