@@ -54,6 +54,12 @@ func LostUnit(paths []Path, route Route, versions, kept []Version, plain bool) s
 		if plain && plainUnitChange(p, history, "") != nil && plainUnitChange(p, remaining, "") == nil {
 			return p.Text
 		}
+		differs := func(other FieldUnits) bool {
+			return other.Units != nil && !slices.Equal(other.Units, history[was].Units)
+		}
+		if was >= 0 && will < 0 && history[was].Units != nil && slices.ContainsFunc(history, differs) { // the whole subject
+			return p.Text
+		}
 		if was >= 0 && will >= 0 && history[was].Units != nil && !slices.Equal(history[was].Units, remaining[will].Units) {
 			return p.Text
 		}

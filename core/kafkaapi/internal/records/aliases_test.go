@@ -98,6 +98,25 @@ func TestAChangedTimeUnitHoldsALinkedFilterUntilItChanges(t *testing.T) {
 	b.want("recent", `"at":2`, `"at":4`)
 }
 
+func TestASubjectWithTwoTimeUnitsOutlastsAStageThatExpectsOne(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, 1)
+	s.toJSON()
+	s.putAvro("raw", timeIn("millis"), "\x04")
+	s.derive("plain", "recent", "filter", `{"keep":"value.at > 1"}`, 0)
+	s.putAvro("raw", timeIn("micros"), "\x06")
+	remove := func(permanent bool) error {
+		_, err := broker.NewSchemas(s.Broker).Serve(t.Context(), &registry.Request{Op: registry.DeleteSubject, Subject: "raw-value", Permanent: permanent})
+		return err
+	}
+	kafkatest.Must(t, remove(false))
+	if err := remove(true); err == nil || !strings.Contains(err.Error(), "time unit") {
+		t.Errorf("permanent deletion: %v", err)
+	}
+	kafkatest.Must(t, s.DeleteDerivation(t.Context(), "recent", nil))
+	kafkatest.Must(t, remove(true))
+}
+
 func TestAPromotedTopicWithTwoTimeUnitsCanBeTakenAsItIs(t *testing.T) {
 	t.Parallel()
 	a, b := startSite(t, 1), startSite(t, 1)
