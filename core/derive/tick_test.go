@@ -160,6 +160,7 @@ func testIdleUpstreamPartition(t *testing.T, b *builtins) {
 	f.awaitReason("totals", "the wall clock, because the source is idle")
 	f.awaitReason("held", "derivation shops, partition 1")
 	f.expectWindows("held")
+	f.await("the task reports the tick that closed the window", func() bool { return f.progress("totals")[0].StreamTime != 0 })
 	if at := f.progress("totals")[0].StreamTime - epoch; at < 60*minute || at > 90*minute {
 		t.Errorf("the stream time is %d", at)
 	}
