@@ -57,7 +57,7 @@ var layers = map[string][]string{
 	"core/internal/transforms/linkquery":  {"core/flow"},
 	"core/internal/transforms/resume":     {"core/metadata", "core/record", "wasm/abi"},
 	"core/internal/transforms/shuffle":    {"core/internal/schema", "core/metadata", "core/record"},
-	"core/internal/lookup":                with(leaves, "core/api", "core/metadata", "wasm/pipeline"),
+	"core/internal/lookup":                with(leaves, "core/api", "core/metadata", "wasm/pipeline", "wasm/javascript"),
 	"core/internal/outbound":              {"core/api", "core/errcode"},
 	"core/internal/sink":                  with(leaves, "core/admission", "core/api", "core/partition", "core/recordjson", "wasm/pipeline"),
 	"core/internal/sink/iceberg":          with(leaves, "core/api", "core/internal/sink", "core/internal/objectstore", "wasm/pipeline"),

@@ -17,6 +17,8 @@ type BackupSession struct {
 	Directories []BackupDirectory `json:"directories,omitempty"`
 	// By topic, the renamed fields and changed time units of its plain JSON. A TopicRestore passes them on.
 	Aliases map[string]json.RawMessage `json:"aliases,omitempty"`
+	// The topics whose rows `rekey` has merged from several partitions. A TopicRestore passes that on.
+	Merged []string `json:"merged,omitempty"`
 }
 
 // BackupDirectory is the data directory of a broker that takes part in a BackupSession.
@@ -43,6 +45,7 @@ type TopicRestore struct {
 	SchemasOf string `json:"schemas_of,omitempty"`
 	// Derivations or routes have written records of the topic, which are then not in time order.
 	Derived bool            `json:"derived,omitempty"`
+	Merged  bool            `json:"merged,omitempty"`  // The topic is in the `merged` of its backup session.
 	Aliases json.RawMessage `json:"aliases,omitempty"` // The topic's member of the `aliases` of its backup session.
 }
 

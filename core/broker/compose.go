@@ -66,7 +66,6 @@ func (a *assembly) compose() {
 	})
 	a.transactions = new(coordination.Transactions) // completed by composeCoordination
 	a.links = new(links.Service)                    // completed by composeLinks
-	a.loader.UseLinks(a.links.Unstored)
 	a.delays, a.lanes = intake.NewDelays(a.catalog), &intake.Lanes{Catalog: a.catalog}
 	to := produce.Destinations{
 		Catalog: a.catalog, Phases: request.Phases{Tracer: o.Tracer, Observer: o.Observer}, Image: meta.Image,
@@ -138,7 +137,7 @@ func (a *assembly) composeReconciler(to produce.Destinations, shares *catalog.Gu
 		Write:      produce.Inbound{Destinations: to, Guests: shares}.WriteDerived,
 		Flow: &derive.FlowOptions{
 			LinkCurrent: a.links.Current, LinkLanes: a.links.Lanes, NoteRoutes: a.changes.NoteRoutes,
-			SinceDelay: a.delays.Since, Lanes: a.lanes,
+			SinceDelay: a.delays.Since, Lanes: a.lanes, UnstoredFed: a.links.UnstoredFed, StoreFed: a.links.StoreFed,
 		},
 	})
 	a.reconciler.Derivations = a.manager

@@ -14,6 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/transform"
 )
 
 // linkQueryWait bounds the answer to a link's question.
@@ -59,7 +60,7 @@ func (p *Partitions) Answer(ctx context.Context, name string, q linkquery.Questi
 		if err != nil {
 			return a, err
 		}
-		a.Aliases, a.AliasDigest, a.Fed = report.List, report.Digest, b.derivations.Manager.Fed(t.Meta, t.Replicas)
+		a.Aliases, a.AliasDigest = report.List, report.Digest
 	}
 	now := t.Now().Meta
 	if q.Growth {
@@ -99,6 +100,9 @@ func (p *Partitions) Original(ctx context.Context, name string) linkquery.Origin
 		return o
 	}
 	o.Partitions, o.Fed = t.Meta.Partitions, p.b.derivations.Manager.Fed(t.Meta, t.Replicas)
+	if image := p.b.writer.Image(); o.Fed {
+		o.Merged = transform.Placement{Loader: p.b.writer.Loader, Image: image, Graph: flows.Of(image)}.Merged(ctx, t.Name)
+	}
 	if report, err := p.aliases.Of(ctx, p.b.writer.Loader, t.Meta); err == nil {
 		o.AliasDigest = report.Digest
 	}

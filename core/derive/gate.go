@@ -58,6 +58,9 @@ func (g *gate) admit(ctx context.Context, t *task, f partition.Fetched) (_ parti
 			return f, false, err
 		}
 	}
+	if open, err = t.backlog.admits(ctx, t, until); !open {
+		return f, false, err
+	}
 	if !t.pipeline.ReadsTables() {
 		return f, true, nil
 	}

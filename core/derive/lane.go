@@ -169,6 +169,8 @@ func (t *task) report() (streamtime.Report, bool) {
 		r.Stalled = "paused"
 	case t.failed.Load() != nil:
 		r.Stalled = "failing"
+	case r.Next < r.Inflow.End && t.backlog.unread.Load() && r.Next < t.source.DurableEnd():
+		r.Stalled = checkingBacklog
 	case r.Next < r.Inflow.End && time.Since(lane.caughtUp) > behindAfter:
 		r.Stalled = "behind"
 	}

@@ -2,6 +2,7 @@ package derive
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -45,7 +46,7 @@ func (s *stretch) outputPartition(e pipeline.Emitted) int32 {
 	if by := s.through.Partitioning(); s.meta.IsTail() && !by.ByPartition && !by.ForeignKeys {
 		return tail{s}.partition(e)
 	} else if s.meta.IsTail() {
-		sources = by.Inherited
+		sources = cmp.Or(by.Inherited, sources)
 	}
 	rekeyed := s.plan.ByKey || s.plan.Rekey && !e.Intact && !sameKey(e.Key, s.source[e.Source].Key)
 	if s.output.Partitions == sources && !rekeyed || e.Record.Key == nil {

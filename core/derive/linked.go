@@ -74,8 +74,8 @@ func (m *Manager) Fed(topic *metadata.Topic, replicas iter.Seq2[int32, *partitio
 	if flows.Fed(m.options.Loader.Image(), topic) {
 		return true
 	}
-	for _, p := range replicas {
-		if p.Inflow().Fed {
+	for number, p := range replicas {
+		if p.Inflow().Fed || m.options.unstoredFed(topic, number) {
 			return true
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/wasmill/wasmill/core/errcode"
 	flowgraph "github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -18,8 +19,7 @@ type linkedTime struct{ *task }
 func (t linkedTime) admits(ctx context.Context, source *metadata.Topic) (bool, error) {
 	switch {
 	case !source.Fed:
-		err := t.checkUnstored(ctx, source)
-		return err == nil, err
+		return t.admitsUnmarked(ctx, source)
 	case source.Link == nil: // it may have been promoted since the task last looked
 		return !t.mustHold(), nil
 	case t.NoteStrays == nil || !t.mayRepartition():
@@ -28,18 +28,22 @@ func (t linkedTime) admits(ctx context.Context, source *metadata.Topic) (bool, e
 	return false, t.strays.note(ctx, metadata.NoteStrays{Fed: true})
 }
 
-// checkUnstored keeps records that are not in time order from a window, while the cluster cannot follow their watermark.
-func (t linkedTime) checkUnstored(ctx context.Context, source *metadata.Topic) error {
-	if !t.Loader.Unstored(source, t.number).Fed {
-		return nil
+// admitsUnmarked keeps records that are not in time order from a window until their topic has Topic.Fed.
+func (t linkedTime) admitsUnmarked(ctx context.Context, source *metadata.Topic) (bool, error) {
+	if !t.unstoredFed(source, t.number) {
+		return true, nil
 	}
 	image := t.Loader.Image()
 	placement := transform.Placement{Loader: t.Loader, Image: image, Graph: flows.Of(image)}
 	if !placement.ReachesStreamTime(ctx, flowgraph.Derivation.Named(t.meta.Name)) {
-		return nil
+		return true, nil
 	}
-	return fmt.Errorf("derivations or routes fill the original of linked topic %s, and stream time follows their watermark only from "+
-		"format version %d; upgrade all brokers and finalize the upgrade while the link runs", source.Name, metadata.FlowVersion)
+	err := t.Flow.StoreFed(ctx, source)
+	if errcode.Is(err, errcode.UnsupportedVersion) {
+		err = fmt.Errorf("derivations or routes have filled the original of topic %s, and stream time follows their watermark only from "+
+			"format version %d; upgrade all brokers and finalize the upgrade", source.Name, metadata.FlowVersion)
+	}
+	return false, err
 }
 
 // mayRepartition is false for a module of the user with state from an earlier release, which may contain offsets of the source.

@@ -201,6 +201,7 @@ func (m *Manager) newTask(d *derivation, at SourceAt, saved *versions) *task {
 	if !d.added(at.Number) {
 		t.start, _ = metadata.ParseStart(d.meta.StartFrom) // the metadata has no other
 	}
+	t.backlog.init(t)
 	t.settle()
 	return t
 }

@@ -82,6 +82,7 @@ type task struct {
 	answerLog    answerLog
 	shuffle      shuffleReader
 	strays       strayCheck
+	backlog      backlogCheck
 	backpressure backpressure
 	refused      bool // Options.Write has appended nothing of the last stretch
 }

@@ -22,6 +22,9 @@ type FlowOptions struct {
 	LinkCurrent func(t *metadata.Topic, number int32) (since, until time.Time)
 	// LinkLanes is link.Lanes.Get.
 	LinkLanes func(t *metadata.Topic, idleTimeout time.Duration) map[int32]linkquery.Lane
+	// UnstoredFed reports whether a link has copied records into a partition while it could not set Topic.Fed. StoreFed sets it.
+	UnstoredFed func(t *metadata.Topic, number int32) bool
+	StoreFed    func(context.Context, *metadata.Topic) error
 	// NoteRoutes proposes the command.
 	NoteRoutes func(context.Context, metadata.NoteRoutes) error
 	// SinceDelay returns the time since the broker last delayed the writes to a partition.
@@ -186,6 +189,10 @@ func (m *Manager) AddStreamTimes(ctx context.Context, id uint64, progress []Prog
 		r := reports[progress[i].Partition]
 		progress[i].StreamTime, progress[i].WaitingFor = r.StreamTime, r.WaitingFor
 	}
+}
+
+func (o *Options) unstoredFed(t *metadata.Topic, number int32) bool {
+	return o.Flow != nil && o.Flow.UnstoredFed != nil && o.Flow.UnstoredFed(t, number)
 }
 
 func isLinked(image *metadata.Image, topic string) bool {

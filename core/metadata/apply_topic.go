@@ -46,6 +46,7 @@ func (c CreateTopic) apply(next *Image, at time.Time) (Result, error) {
 		Link:        link,
 		Restoring:   c.Restoring,
 		Fed:         c.Fed,
+		Merged:      c.Merged,
 		Aliases:     c.Aliases,
 	}
 	next.nextTopic++
@@ -100,8 +101,8 @@ func (c AlterTopic) apply(next *Image, at time.Time) (Result, error) {
 			return Result{}, err
 		}
 	}
-	t.Aliases, t.Fed = old.Aliases.with(c.Aliases, at), old.Fed || c.Fed
-	sameOrigin := t.Aliases == old.Aliases && t.Fed == old.Fed
+	t.Aliases, t.Fed, t.Merged = old.Aliases.with(c.Aliases, at), old.Fed || c.Fed, old.Merged || c.Merged
+	sameOrigin := t.Aliases == old.Aliases && t.Fed == old.Fed && t.Merged == old.Merged
 	if t.Partitions == old.Partitions && t.Replication == old.Replication && maps.Equal(t.Config, old.Config) && sameOrigin {
 		return Result{Topic: old}, nil
 	}

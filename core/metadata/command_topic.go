@@ -17,8 +17,9 @@ type CreateTopic struct {
 	Tiered bool `json:"tiered,omitempty"`
 	// Restoring creates a topic that clients can neither read nor write until FinishRestore. See Topic.Restoring.
 	Restoring string `json:"restoring,omitempty"`
-	// Fed and Aliases are those of a restored Topic.
+	// Fed, Merged and Aliases are those of a restored Topic.
 	Fed     bool          `json:"fed,omitempty"`
+	Merged  bool          `json:"merged,omitempty"`
 	Aliases *FieldAliases `json:"aliases,omitempty"`
 }
 
@@ -44,7 +45,8 @@ type AlterTopic struct {
 	Followers []string `json:"followers,omitempty"`
 	// Aliases is a report of the link's source.
 	Aliases *FieldAliases `json:"aliases,omitempty"`
-	Fed     bool          `json:"fed,omitempty"` // sets Topic.Fed
+	Fed     bool          `json:"fed,omitempty"`    // sets Topic.Fed
+	Merged  bool          `json:"merged,omitempty"` // sets Topic.Merged
 }
 
 // DeleteTopic removes a topic and its write pipeline. It is refused while anything else names it.
@@ -55,13 +57,13 @@ type DeleteTopic struct {
 func (c CreateTopic) kind() (string, int) {
 	return "create_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || setsThird(c.Config)),
 		since(4, c.Extended), since(5, c.Extended && (setsSubject(c.Config) || setsAppendTime(c.Config))), since(6, c.Link != nil),
-		since(7, c.Tiered), since(8, c.Restoring != ""), since(9, c.Fed || c.Aliases != nil))
+		since(7, c.Tiered), since(8, c.Restoring != ""), since(9, c.Fed || c.Merged || c.Aliases != nil))
 }
 
 func (c AlterTopic) kind() (string, int) {
 	return "alter_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || c.Replication != 0 || setsThird(c.Config)),
 		since(4, c.Extended), since(5, c.Extended && (setsSubject(c.Config) || setsAppendTime(given(c.Config)))), since(6, c.Linked != 0),
-		since(7, c.Tiered), since(8, len(c.Ends)+len(c.Followers) > 0 || c.Aliases != nil || c.Fed))
+		since(7, c.Tiered), since(8, len(c.Ends)+len(c.Followers) > 0 || c.Aliases != nil || c.Fed || c.Merged))
 }
 
 func (DeleteTopic) kind() (string, int) { return "delete_topic", 1 }

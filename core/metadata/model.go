@@ -59,6 +59,9 @@ type Topic struct {
 	// Fed means that the records are not in time order, although the flow does not show it: a deleted route has written some, or
 	// derivations or routes have filled the original of a linked, promoted or restored topic. It needs FlowVersion.
 	Fed bool `json:"fed,omitempty"`
+	// Merged means that it has rows as in Grouping.Merged, although the flow does not show it: their rekey was removed, or is in
+	// the cluster that the topic was copied from. It needs FlowVersion.
+	Merged bool `json:"merged,omitempty"`
 	// Restoring names the backup and topic that are being copied into this topic; empty once FinishRestore is applied.
 	// It needs CustodyVersion.
 	Restoring string `json:"restoring,omitempty"`

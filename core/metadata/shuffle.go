@@ -40,7 +40,7 @@ type Shuffle struct {
 	Head uint64 `json:"head"`
 	// Inherited is the number of partitions in which the tail continues the state from before the repartitioning.
 	Inherited int32 `json:"inherited,omitempty"`
-	// Partitioner has placed that state. It is 0 for Murmur2.
+	// Partitioner has placed that state, and remains in a replay. It is 0 for Murmur2.
 	Partitioner Partitioners `json:"partitioner,omitempty"`
 	// Gathers sends the records without a group to the topic's last partition. That is one beyond Inherited, up to MaxPartitions,
 	// so that they start at their own stream time. It is not set if they may already have state.
@@ -228,7 +228,11 @@ func (s shuffles) replay(g *Grouping, old, d *Derivation) error {
 		return err
 	}
 	if g.expectKeySchema(d); g.Spans(s.Topic(d.Topic), old) {
-		return s.create(g.shuffle(), d)
+		shuffle := g.shuffle()
+		if old.Shuffle != nil { // the new totals must replace the old ones in their partitions
+			shuffle.Partitioner = old.Shuffle.Partitioner
+		}
+		return s.create(shuffle, d)
 	}
 	if d.Strays != StraysFound {
 		g.resetStrays(d, s.Topic(d.Topic))

@@ -15,7 +15,6 @@ import (
 	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/security/secretkey"
-	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
 	"github.com/wasmill/wasmill/core/internal/transforms/resume"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -75,7 +74,6 @@ type Loader struct {
 	schemas     *serde.Cache
 	tables      *lookup.Manager
 	views       *viewCache
-	unstored    func(*metadata.Topic, int32) linkquery.Unstored
 	builtins    sync.Map // module hash → result of unsigned
 	verified    sync.Map // module hash → result of signature.Verify
 }
@@ -168,9 +166,6 @@ func (l *Loader) compile(ctx context.Context, spec Spec, logger *slog.Logger) (_
 	p := newPipeline(spec.Version, nil, nil)
 	p.loader, p.output, p.allWrites = l, cmp.Or(spec.Output, spec.Topic), spec.AllWrites
 	p.encodesInput = spec.encodesInput()
-	if spec.Place != abi.PlaceWrite && !spec.Tail {
-		p.source = spec.Topic
-	}
 	if len(spec.Stages) > 0 || spec.Candidate == nil {
 		if p.run, p.tables, err = l.compileStages(ctx, spec, logger); err != nil {
 			return nil, err

@@ -6,10 +6,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
-	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -23,28 +21,6 @@ func (w *originWalk) linked(t *metadata.Topic, at position) {
 		o.Known = append(o.Known, schema.Alias(alias))
 	}
 	w.origins = append(w.origins, o)
-}
-
-// UseLinks tells the loader how to find out what a linked topic lacks. Call it before the first pipeline is loaded.
-func (l *Loader) UseLinks(unstored func(t *metadata.Topic, number int32) linkquery.Unstored) {
-	l.unstored = unstored
-}
-
-// Unstored returns what a topic lacks of its original, for the records that this broker has of a partition.
-func (l *Loader) Unstored(t *metadata.Topic, number int32) linkquery.Unstored {
-	if t == nil || t.Link == nil || l.unstored == nil {
-		return linkquery.Unstored{}
-	}
-	return l.unstored(t, number)
-}
-
-// checkAliases keeps the stages of a view or derivation from missing a field that the source of a link has renamed.
-func (p *Pipeline) checkAliases(number int32) error {
-	if p.source == "" || !p.loader.Unstored(p.loader.Image().Topic(p.source), number).Aliases {
-		return nil
-	}
-	return errcode.New(errcode.ModuleUnavailable, "the source of linked topic %s has renamed fields or changed their time units, which "+
-		"stages follow only from format version %d; upgrade all brokers and finalize the upgrade while the link runs", p.source, metadata.FlowVersion)
 }
 
 // withoutStays returns a route without the stages that leave all fields in place.

@@ -28,7 +28,6 @@ type Pipeline struct {
 	refs    atomic.Int64       // 1 for its owner, 1 for every request
 	loader  *Loader            // that compiled it; may be nil
 	output  string             // the topic of the records that it does not route
-	source  string             // the topic that a view or the first step of a derivation reads; else empty
 
 	tables       *bindings     // of the stages of run
 	partitioning *Partitioning // nil outside a derivation
@@ -179,9 +178,6 @@ func (p *Pipeline) deadLetterTopics() (topics []string) {
 func (p *Pipeline) Run(ctx context.Context, in pipeline.Input, out *pipeline.Result) error {
 	if in.Place == abi.PlaceWrite {
 		in.Principal = auth.PrincipalOf(ctx)
-	}
-	if err := p.checkAliases(in.Partition); err != nil {
-		return err
 	}
 	ctx = metered(ctx)
 	defer p.guard(ctx, &in).close()

@@ -83,7 +83,10 @@ func (p Placement) Merged(ctx context.Context, topic string) (merged bool) {
 		to := p.Image.Topic(e.To.Name)
 		return !e.Possible && to != nil && !to.Compacted()
 	}
-	for _, n := range p.Graph.Upstream(unordered, flow.Topic.Named(topic)) {
+	for _, n := range append(p.Graph.Upstream(unordered, flow.Topic.Named(topic)), flow.Topic.Named(topic)) {
+		if t := p.Image.Topic(n.Name); n.Kind == flow.Topic && t != nil {
+			merged = merged || t.Merged && !t.Compacted()
+		}
 		if n.Kind != flow.Derivation {
 			continue
 		}

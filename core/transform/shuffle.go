@@ -143,7 +143,9 @@ func (p *Partitioning) Assign(ctx context.Context, records []pipeline.Emitted, k
 			}
 			value = decoded
 		}
-		if p.Inherited == 0 {
+		if p.Inherited == 0 && p.ForeignKeys {
+			e.Partition = shuffle.PartitionBy(p.partitioner, key, partitions)
+		} else if p.Inherited == 0 {
 			e.Partition = p.selector.Partition(key, value, partitions)
 		} else if group := p.selector.Group(key, value); len(group) == 0 && (p.gathers || !p.ByPartition) {
 			e.Partition = partitions - 1

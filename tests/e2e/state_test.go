@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
@@ -253,8 +254,12 @@ func TestStateAfterRecovery(t *testing.T) {
 	s.place("visits", 1, 2, 3)
 	s.place(firstChangelog, 3, 1, 2)
 	count := func(partition int32, want string) {
-		k.visit(partition, "a=.", "a="+want)
-		k.expectState(partition, map[string]string{"a": want})
+		key := "a"
+		for record.PartitionForKey([]byte(key), 3) != partition {
+			key += "a"
+		}
+		k.visit(partition, key+"=.", key+"="+want)
+		k.expectState(partition, map[string]string{key: want})
 	}
 	for partition := range int32(3) {
 		count(partition, "1")

@@ -132,11 +132,11 @@ func (f *fetcher) store(ctx context.Context, cur *cursor, p *fetched, at time.Ti
 	if err := refused("serve the partition", p.ErrorCode); err != nil {
 		return err // open finds the reason of OFFSET_OUT_OF_RANGE
 	}
-	unstored, err := f.followOriginal(ctx, cur.TopicID, p)
+	unstoredFed, err := f.followOriginal(ctx, cur.TopicID, p)
 	if err != nil {
 		return err
 	}
-	cur.note.Unstored = unstored
+	cur.note.UnstoredFed = unstoredFed
 	c := newConverter(f.Unpack, p, cur.end, cur.note)
 	defer c.release()
 	if c.rested = cur.rested; cur.phase == probing {

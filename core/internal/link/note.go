@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
 	"github.com/wasmill/wasmill/core/record"
 )
 
@@ -34,8 +33,8 @@ type note struct {
 	Stale bool `json:"stale,omitempty"`
 	// SkippedAt is when the last range was skipped.
 	SkippedAt time.Time `json:"skipped_at,omitzero"`
-	// Unstored is what the topic lacked when the entry was appended.
-	Unstored linkquery.Unstored `json:"unstored,omitzero"`
+	// UnstoredFed means that the topic lacked Topic.Fed, because the format version was held.
+	UnstoredFed bool `json:"unstored_fed,omitempty"`
 }
 
 func parseNote(text string) (note, error) {

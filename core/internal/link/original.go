@@ -20,64 +20,51 @@ import (
 // askForOriginals makes a Wasmill source add a linkquery.Original to each partition of the response.
 func askForOriginals(q *kmsg.FetchRequest) { q.UnknownTags.Set(linkquery.Tag, []byte{}) }
 
-// followOriginal updates a topic if a response shows that its original has changed. During an upgrade, copying continues
-// without the update, and the result makes the stages that need it wait.
-func (l *Link) followOriginal(ctx context.Context, id metadata.TopicID, p *fetched) (none linkquery.Unstored, _ error) {
+// followOriginal updates a topic if a response shows that its original has changed. If the format version is held, copying
+// continues without Topic.Fed, and unstoredFed is set. It stops at renamed fields, which a redaction would miss.
+func (l *Link) followOriginal(ctx context.Context, id metadata.TopicID, p *fetched) (unstoredFed bool, _ error) {
 	original, described := linkquery.DecodeOriginal(linkquery.Tagged(&p.UnknownTags))
 	if !described {
-		return none, nil
+		return false, nil
 	}
 	if err := l.checkGrowth(id, original.Partitions); err != nil {
-		return none, err
+		return false, err
 	}
-	lacking := func(t *metadata.Topic) linkquery.Unstored {
-		return linkquery.Unstored{Fed: t != nil && original.Fed && !t.Fed, Aliases: t != nil && aliasDigest(t) != original.AliasDigest}
-	}
-	if lacks := lacking(l.Local.Image().TopicByID(id)); lacks == none || l.Local.Held() && original.AliasDigest != linkquery.UnknownAliases {
-		return lacks, nil
+	lacksFlags := func(t *metadata.Topic) bool { return original.Fed && !t.Fed || original.Merged && !t.Merged }
+	switch t := l.Local.Image().TopicByID(id); {
+	case t == nil, aliasDigest(t) == original.AliasDigest && !lacksFlags(t):
+		return false, nil
+	case original.AliasDigest == 0 && l.Local.Held():
+		return original.Fed, nil
 	}
 	l.updating.Lock()
 	defer l.updating.Unlock()
 	t := l.Local.Image().TopicByID(id)
-	if lacking(t) == none {
-		return none, nil
+	if t == nil {
+		return false, nil
 	}
 	aliases, err := l.changedAliases(ctx, t, original.AliasDigest)
-	lacks := linkquery.Unstored{Fed: lacking(t).Fed, Aliases: aliases != nil}
-	if err != nil || lacks == none {
-		return none, err
+	if err != nil || aliases == nil && !lacksFlags(t) {
+		return false, err
 	}
-	err = l.Local.AlterTopic(ctx, metadata.AlterTopic{Name: t.Name, Linked: t.ID, Extended: true, Aliases: aliases, Fed: original.Fed})
-	if errcode.Is(err, errcode.UnsupportedVersion) {
-		return lacks, nil
+	err = l.Local.AlterTopic(ctx, metadata.AlterTopic{
+		Name: t.Name, Linked: t.ID, Extended: true, Aliases: aliases, Fed: original.Fed, Merged: original.Merged,
+	})
+	switch {
+	case !errcode.Is(err, errcode.UnsupportedVersion):
+		return false, err
+	case aliases == nil:
+		return original.Fed, nil
 	}
-	return none, err
+	return false, errcode.New(errcode.UnsupportedVersion, "the source has renamed fields or changed their time units, which stages follow "+
+		"only from format version %d; the copy continues when you have upgraded all brokers and finalized the upgrade", metadata.FlowVersion)
 }
 
-// Unstored asks the source what some topics lack of their originals, by topic. They lack nothing unless the format is held.
-func (l *Link) Unstored(ctx context.Context, topics []*metadata.Topic) (map[string]linkquery.Unstored, error) {
-	if !l.Local.Held() {
-		return nil, nil
-	}
-	results, err := l.query(ctx, topics, &linkquery.Question{Aliases: true})
-	lacks := map[string]linkquery.Unstored{}
-	for name, r := range results {
-		for _, a := range r.answers {
-			lacks[name] = linkquery.Unstored{Fed: lacks[name].Fed || a.Fed, Aliases: lacks[name].Aliases || a.AliasDigest != 0}
-		}
-	}
-	return lacks, err
-}
-
-// UnstoredIn returns what a topic lacks for the records that a replica has.
-func UnstoredIn(t *metadata.Topic, replica *partition.Partition) linkquery.Unstored {
+// UnstoredFed reports whether a link has copied records into a replica while it could not set Topic.Fed.
+func UnstoredFed(replica *partition.Partition) bool {
 	copier, _ := partition.NewCopier(replica) // a follower has the note too
 	_, text := copier.State()
-	if !strings.Contains(text, `"unstored"`) { // stages ask for each batch
-		return linkquery.Unstored{}
-	}
-	n, _ := parseNote(text) // the copier reports the error
-	return linkquery.Unstored{Fed: n.Unstored.Fed && !t.Fed, Aliases: n.Unstored.Aliases && t.Aliases == nil}
+	return strings.Contains(text, `"unstored_fed":true`) // derivations ask for each fetch, so the note is not parsed
 }
 
 // changedAliases returns the aliases of a topic's original, or nil if the topic has them.

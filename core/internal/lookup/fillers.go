@@ -183,9 +183,7 @@ func (p fillerPass) awaitLink(ctx context.Context, link *metadata.TopicLink) boo
 			return last, false
 		case filler != nil:
 			last = holder{name: name, state: "a filler in its source is behind", stuck: filler.Stuck}
-			if filler.Unstored {
-				last.state = fmt.Sprintf("its renamed fields need format version %d; finalize the upgrade", metadata.FlowVersion)
-			} else if filler.Stuck {
+			if filler.Stuck {
 				last.state = "a filler in its source is paused"
 			}
 			return last, false

@@ -413,6 +413,8 @@ export interface BackupSession {
   directories?: BackupDirectory[];
   /** By topic, the renamed fields and changed time units of its plain JSON. A TopicRestore passes them on. */
   aliases?: { [key: string]: unknown };
+  /** The topics whose rows `rekey` has merged from several partitions. A TopicRestore passes that on. */
+  merged?: string[];
 }
 
 /** Broker describes one broker. For an unreachable broker, only what the metadata says is known. */
@@ -2269,6 +2271,8 @@ export interface TopicRestore {
   schemas_of?: string;
   /** Derivations or routes have written records of the topic, which are then not in time order. */
   derived?: boolean;
+  /** The topic is in the `merged` of its backup session. */
+  merged?: boolean;
   /** The topic's member of the `aliases` of its backup session. */
   aliases?: unknown;
 }

@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/wasm/javascript"
 )
@@ -51,6 +53,34 @@ func TestTotalsStayInTheirOutputPartition(t *testing.T) {
 	brokertest.ReadN(t, s.Broker, "totals", 0, 1)
 	s.put(t, "in", 1, key)
 	brokertest.WantValues(t, brokertest.ReadN(t, s.Broker, "totals", 0, 2), `{"count":1}`, `{"count":2}`)
+	_, err := s.AlterDerivation(t.Context(), "totals", api.DerivationChange{StartFrom: api.StartEarliest}, nil)
+	s.check(err)
+	brokertest.WantValues(t, brokertest.ReadN(t, s.Broker, "totals", 0, 4)[2:], `{"count":1}`, `{"count":2}`)
+}
+
+// Each partition alone fits a partitioner. The one with the older records is the last to show that they differ.
+func TestAWindowFindsTheSecondPartitionerInABacklog(t *testing.T) {
+	s, key := newCounting(t), keyPlacedBy(metadata.CRC32)
+	brokertest.MakeTopic(t, s.Broker, "windows", 1)
+	put := func(partition int32, key []byte, minute int64, size int) {
+		r := record.Record{Key: key, Value: make([]byte, size), Timestamp: 1_600_000_020_000 + minute*60_000}
+		_, err := s.ProduceRecords(t.Context(), "in", []broker.InputRecord{{Partition: partition, Record: r}})
+		s.check(err)
+	}
+	for range 20 {
+		put(0, keyPlacedBy(metadata.AllPartitioners), 0, 900_000)
+	}
+	put(0, key, 0, 1)
+	put(0, key, 2, 1)
+	put(1, key, 0, 1)
+	put(1, key, 2, 1)
+	_, _, err := s.PutDerivation(t.Context(), "windows", api.DerivationSpec{
+		Topic: "in", Output: "windows", IdleTimeoutMS: api.IdleTimeoutOff, Stages: []api.Stage{{Module: "aggregate", Config: []byte(`{"size":"1m"}`)}},
+	}, nil)
+	s.check(err)
+	if got := strings.Join(brokertest.ReadN(t, s.Broker, "windows", 0, 2), ""); !strings.Contains(got, `"count":20`) || strings.Contains(got, `"count":1`) {
+		t.Errorf("the windows are %s, want the counts 20 and 2", got)
+	}
 }
 
 func TestAnUnknownPartitionerKeepsTheTotals(t *testing.T) {

@@ -26,7 +26,11 @@ func (o RowOrder) Prepare(ctx context.Context, c metadata.Command) (metadata.Com
 	if err != nil {
 		return c, nil // the proposal reports it
 	}
-	before, after := o.Topics.groupings(image), o.Topics.groupings(next)
+	before := o.Topics.groupings(image)
+	if next, err = o.markMerged(ctx, before, next); err != nil {
+		return nil, err
+	}
+	after := o.Topics.groupings(next)
 	for _, d := range next.Derivations() {
 		old := image.Derivation(d.Name)
 		if !after.unordered(ctx, d) || before.unordered(ctx, old) {
@@ -36,7 +40,8 @@ func (o RowOrder) Prepare(ctx context.Context, c metadata.Command) (metadata.Com
 		if err != nil {
 			return nil, err
 		}
-		order := metadata.OrderRows{Name: d.Name, Version: d.Version, Grouping: a.Grouping, Late: old != nil && before.mixesRows(ctx, old)}
+		order := metadata.OrderRows{Name: d.Name, Version: d.Version, Grouping: a.Grouping}
+		order.Late = old != nil && (old.Shuffle == nil || !old.Shuffle.Orders(old.Stages)) && before.mixesRows(ctx, old)
 		if old != nil && old.Version == d.Version {
 			if _, err := o.Topics.Changes.Serve(ctx, order, ""); err != nil {
 				return nil, err
@@ -47,6 +52,25 @@ func (o RowOrder) Prepare(ctx context.Context, c metadata.Command) (metadata.Com
 		}
 	}
 	return c, nil
+}
+
+// markMerged sets metadata.Topic.Merged before the flow ceases to show it, because the topics keep their rows. It returns next
+// with those marks.
+func (o RowOrder) markMerged(ctx context.Context, before groupings, next *metadata.Image) (_ *metadata.Image, err error) {
+	after := o.Topics.groupings(next)
+	for _, t := range before.Image.Topics() {
+		if t.Merged || t.Compacted() || !before.Merged(ctx, t.Name) || after.Merged(ctx, t.Name) {
+			continue
+		}
+		mark := metadata.AlterTopic{Name: t.Name, Extended: true, Merged: true}
+		if _, err = o.Topics.Meta.Propose(ctx, mark); err == nil {
+			next, _, err = metadata.Apply(next, metadata.Entry{At: time.Now(), Command: mark})
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return next, nil
 }
 
 // mayMixRows spares most commands the comparison of two flows.
@@ -61,10 +85,15 @@ func (o RowOrder) mayMixRows(ctx context.Context, image *metadata.Image, c metad
 		if catalog.RefuseInternal(c.Name) != nil {
 			return false
 		}
-	case metadata.AlterTopic, metadata.DeleteDerivation, metadata.NoteRoutes:
+	case metadata.AlterTopic:
+		if c.Merged {
+			return true
+		}
+	case metadata.DeleteDerivation, metadata.NoteRoutes:
 	default:
 		return false
 	}
 	p := transform.Placement{Loader: o.Topics.Writer.Loader, Image: image}
-	return p.Rekeys(ctx, added) || slices.ContainsFunc(image.Derivations(), func(d *metadata.Derivation) bool { return p.Rekeys(ctx, d.Stages) })
+	return p.Rekeys(ctx, added) || slices.ContainsFunc(image.Topics(), func(t *metadata.Topic) bool { return t.Merged }) ||
+		slices.ContainsFunc(image.Derivations(), func(d *metadata.Derivation) bool { return p.Rekeys(ctx, d.Stages) })
 }

@@ -92,7 +92,8 @@ var errDeleted = errcode.New(errcode.UnknownTopicOrPartition, "the topic was del
 // creation fits the replication of a restored topic to this cluster.
 func (svc *Service) creation(r api.TopicRestore) metadata.CreateTopic {
 	c := metadata.CreateTopic{
-		Name: r.Topic.Name, Partitions: r.Topic.Partitions, Config: maps.Clone(r.Topic.Config), Restoring: r.Source, Fed: r.Derived,
+		Name: r.Topic.Name, Partitions: r.Topic.Partitions, Config: maps.Clone(r.Topic.Config), Restoring: r.Source,
+		Fed: r.Derived, Merged: r.Merged,
 		Replication: max(min(r.Topic.Replication, admin.Accepting(svc.Image())), int16(svc.Topics.MinReplication), 1),
 	}
 	majority := int(c.Replication)/2 + 1

@@ -33,6 +33,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/backoff"
+	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/raftstore/peer"
@@ -254,6 +255,12 @@ func (svc *Service) cut(ctx context.Context, id string, limit time.Duration) (*a
 	}
 	if session.Aliases, err = svc.aliases(ctx, image); err != nil {
 		return nil, err
+	}
+	placement := transform.Placement{Loader: svc.Loader, Image: image, Graph: flows.Of(image)}
+	for _, t := range image.Topics() {
+		if placement.Merged(ctx, t.Name) {
+			session.Merged = append(session.Merged, t.Name)
+		}
 	}
 	session.Metadata, err = image.Encode()
 	return session, err

@@ -33,7 +33,10 @@ func wantOrder(t *testing.T, b *brokertest.Broker, name, warning string) {
 
 func TestASwitchOrdersTheRowsOfStepsDownstream(t *testing.T) {
 	last := derivation("merged", "table", []api.Stage{{Module: "pass"}})
-	for name, switches := range map[string][][]api.DeploymentChange{"together": {{last, rekeyed}}, "later": {{last}, {rekeyed}}} {
+	removed, changed := derivation("in", "merged", []api.Stage{{Module: "pass"}}), derivation("merged", "table", renames("a", "b"))
+	for name, switches := range map[string][][]api.DeploymentChange{
+		"together": {{last, rekeyed}}, "later": {{last}, {rekeyed}}, "removed": {{rekeyed, last}, {removed, changed}},
+	} {
 		t.Run(name, func(t *testing.T) {
 			b := merging(t)
 			for _, changes := range switches {

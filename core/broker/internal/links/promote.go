@@ -10,11 +10,8 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/link"
-	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/transform"
 )
 
 const (
@@ -158,9 +155,6 @@ func (p *Promotion) catchUp(ctx context.Context) error {
 	if len(p.omitted) > 0 {
 		return lagging("%s; correct that and retry, or name the topics to promote", p.omitted[0])
 	}
-	if problem := p.unstored(ctx); problem != "" {
-		return lagging("%s; upgrade all brokers and finalize the upgrade first, or force the promotion", problem)
-	}
 	before := p.ends
 	if err := p.askEnds(ctx); err != nil {
 		return lagging("the lag is unknown: %w; retry", err)
@@ -170,25 +164,6 @@ func (p *Promotion) catchUp(ctx context.Context) error {
 	}
 	p.result.Complete = true
 	return nil
-}
-
-// unstored describes a topic whose stages wait for the description of its original. They would continue without it.
-func (p *Promotion) unstored(ctx context.Context) string {
-	lacks, err := p.link.Unstored(ctx, p.Topics)
-	if err != nil {
-		return fmt.Sprintf("the flow that fills the topics is unknown: %v", err)
-	}
-	image := p.service.Topics.Meta.Image()
-	placement := transform.Placement{Loader: p.service.Topics.Writer.Loader, Image: image, Graph: flows.Of(image)}
-	for _, t := range p.Topics {
-		node := flow.Topic.Named(t.Name)
-		hasStages := slices.ContainsFunc(placement.Graph.From(node), func(e flow.Edge) bool { return e.To.Kind != flow.Sink && e.To.Kind != flow.Queue })
-		if lacks[t.Name].Aliases && hasStages || lacks[t.Name].Fed && placement.ReachesStreamTime(ctx, node) {
-			return fmt.Sprintf("the stages that read topic %s need its watermark or renamed fields, which need format version %d",
-				t.Name, metadata.FlowVersion)
-		}
-	}
-	return ""
 }
 
 // overtaken reports whether the link has copied records that arrived after the promotion began.
@@ -213,9 +188,6 @@ func (p *Promotion) stop(ctx context.Context) error {
 		defer cancel()
 		if problem := p.survey(wait); problem != "" {
 			p.warn("the last offsets of groups, settings or schemas may be missing: %s", problem)
-		}
-		if problem := p.unstored(wait); problem != "" {
-			p.warn("%s", problem)
 		}
 	}
 	if _, err := p.service.Topics.Changes.Serve(ctx, metadata.StopLinkedTopics{Topics: p.ids(), Reason: interrupted}, ""); err != nil {

@@ -114,29 +114,7 @@ func (s *Service) SourceEnds(
 	if l == nil {
 		return nil, nil, errcode.New(errcode.ConnectorStopped, "the link does not run")
 	}
-	ends, filler, err := l.FilledEnds(ctx, topics, &q)
-	if ends == nil {
-		return nil, filler, err
-	}
-	lacks, err := l.Unstored(ctx, topics)
-	for _, lack := range lacks {
-		if lack.Aliases {
-			return nil, &linkquery.Filler{Stuck: true, Unstored: true}, nil
-		}
-	}
-	return ends, nil, err
-}
-
-// Unstored returns what a linked topic lacks for the records that this broker has of a partition.
-func (s *Service) Unstored(t *metadata.Topic, number int32) (lacks linkquery.Unstored) {
-	if state, err := s.Topics.Catalog.UserTopic(t.Name); err == nil {
-		if at, err := state.Place(number); err == nil {
-			if replica, err := at.ToWrite(); err == nil {
-				lacks = link.UnstoredIn(t, replica)
-			}
-		}
-	}
-	return lacks
+	return l.FilledEnds(ctx, topics, &q)
 }
 
 // SourceDepends implements lookup.Fillers.

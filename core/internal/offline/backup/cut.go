@@ -95,7 +95,7 @@ func (c *cut) outline(image *metadata.Image) (*Manifest, error) {
 	m := &Manifest{
 		ID: fmt.Sprintf("%s-%.8s", s.TakenAt.UTC().Format(idTime), s.ClusterID), ClusterID: s.ClusterID,
 		TakenAt: s.TakenAt, CreatedBy: c.Version, Modules: []Blob{}, Partitions: []Partition{},
-		Copy: metadata.Lineage{Image: image}.Copy(), Directories: s.Directories, Aliases: s.Aliases,
+		Copy: metadata.Lineage{Image: image}.Copy(), Directories: s.Directories, Aliases: s.Aliases, Merged: s.Merged,
 	}
 	if !idPattern.MatchString(m.ID) {
 		return nil, fmt.Errorf("%w: cluster id %.64q", ErrBadResponse, s.ClusterID)

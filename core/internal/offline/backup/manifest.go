@@ -40,8 +40,9 @@ type Manifest struct {
 	// Copy and Directories tell the cluster from its file copies. Copy is metadata.Lineage.Copy.
 	Copy        uint64                `json:"copy,omitempty"`
 	Directories []api.BackupDirectory `json:"directories,omitempty"`
-	// Aliases is as in api.BackupSession.
+	// Aliases and Merged are as in api.BackupSession.
 	Aliases map[string]json.RawMessage `json:"aliases,omitempty"`
+	Merged  []string                   `json:"merged,omitempty"`
 }
 
 // Partition is the backup of one partition.

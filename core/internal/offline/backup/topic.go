@@ -95,7 +95,7 @@ func (r *Repository) RestoreTopic(ctx context.Context, m *Manifest, o TopicOptio
 		return nil, err
 	}
 	spec := o.spec(t)
-	begin := api.TopicRestore{Source: m.ID + "/" + t.Name, Topic: spec, Aliases: m.Aliases[t.Name]}
+	begin := api.TopicRestore{Source: m.ID + "/" + t.Name, Topic: spec, Aliases: m.Aliases[t.Name], Merged: slices.Contains(m.Merged, t.Name)}
 	if image.Topic(schemasTopic) != nil && !o.WithoutSchemas {
 		begin.SchemasOf = m.ClusterID
 	}

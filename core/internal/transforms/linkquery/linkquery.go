@@ -32,19 +32,26 @@ const UnknownAliases = ^uint64(0)
 type Original struct {
 	Partitions  int32
 	AliasDigest uint64 // as in Answer, or UnknownAliases
-	Fed         bool   // as in metadata.Topic, for a copy
+	Fed, Merged bool   // as in metadata.Topic, for a copy
 }
 
-const originalBytes = 13
+const (
+	originalBytes       = 13
+	fedFlag, mergedFlag = 1, 2
+)
 
 // Encode returns the value of the field Tag.
 func (o Original) Encode() []byte {
 	b := binary.BigEndian.AppendUint32(make([]byte, 0, originalBytes), uint32(o.Partitions))
 	b = binary.BigEndian.AppendUint64(b, o.AliasDigest)
+	var flags byte
 	if o.Fed {
-		return append(b, 1)
+		flags |= fedFlag
 	}
-	return append(b, 0)
+	if o.Merged {
+		flags |= mergedFlag
+	}
+	return append(b, flags)
 }
 
 // DecodeOriginal returns false if the field is from a source that does not describe its topics.
@@ -52,13 +59,8 @@ func DecodeOriginal(field []byte) (Original, bool) {
 	if len(field) < originalBytes {
 		return Original{}, false
 	}
-	return Original{int32(binary.BigEndian.Uint32(field)), binary.BigEndian.Uint64(field[4:]), field[12]&1 != 0}, true
-}
-
-// Unstored is what a copy lacks of its Original while a hold or an older broker keeps the cluster below metadata.FlowVersion.
-type Unstored struct {
-	Fed     bool `json:"fed,omitempty"`
-	Aliases bool `json:"aliases,omitempty"`
+	flags := field[originalBytes-1]
+	return Original{int32(binary.BigEndian.Uint32(field)), binary.BigEndian.Uint64(field[4:]), flags&fedFlag != 0, flags&mergedFlag != 0}, true
 }
 
 // maxHops bounds the links that a question passes.
@@ -75,7 +77,7 @@ type Question struct {
 	IdleTimeout time.Duration `json:"idle_timeout_ns,omitempty"`
 	// Growth asks for the boundaries of added partitions.
 	Growth bool `json:"growth,omitempty"`
-	// Aliases asks for the other names of fields in the topic's plain JSON, and for Original.Fed.
+	// Aliases asks for the other names of fields in the topic's plain JSON.
 	Aliases bool `json:"aliases,omitempty"`
 	// Forwards asks whether the topic's records reach a sink. A Kafka sink asks it, without any other member.
 	Forwards bool `json:"forwards,omitempty"`
@@ -105,7 +107,6 @@ type Answer struct {
 	Lanes      []Lane   `json:"lanes,omitempty"`
 	Growth     []Growth `json:"growth,omitempty"`
 	Forwards   bool     `json:"forwards,omitempty"`
-	Fed        bool     `json:"fed,omitempty"`
 	// AliasDigest identifies Aliases, also in the response to a fetch. It is 0 if there are none.
 	AliasDigest uint64         `json:"alias_digest,omitempty"`
 	Aliases     []schema.Alias `json:"aliases,omitempty"`
@@ -114,8 +115,6 @@ type Answer struct {
 // Filler describes what a source waits for. It has no name, because the link's user may not describe it.
 type Filler struct {
 	Stuck bool `json:"stuck,omitempty"` // only a user can end the wait
-	// Unstored is set by the link, not by the source, if the topic has Unstored.Aliases.
-	Unstored bool `json:"-"`
 }
 
 // Lane is the event time of the writers of one partition.

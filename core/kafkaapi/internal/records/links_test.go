@@ -294,3 +294,23 @@ func TestALinkCopiesTheBoundaryOfAddedPartitions(t *testing.T) {
 		s.want("joined", `"row":{"v":4}`)
 	}
 }
+
+func TestRowsWithNewKeysKeepTheirOrderWithoutTheRekey(t *testing.T) {
+	t.Parallel()
+	a, b := startSite(t, 1), startSite(t, 1)
+	a.topic("in", 2, "delete")
+	a.derive("in", "merged", "rekey", `{"fields":["v"]}`, 0)
+	a.put("in", 0, 1, 20)
+	a.want("merged", "")
+	a.put("in", 1, 1, 10) // overtaken
+	a.put("in", 1, 2, 30)
+	a.want("merged", "", "", "")
+	b.link("a", a, "merged")
+	b.want("merged", "", "", "")
+	kafkatest.Must(t, a.DeleteDerivation(t.Context(), "merged", nil))
+	for _, s := range []*linkSite{a, b} {
+		s.topic("table", 1, "compact")
+		s.copy("merged", "table")
+		s.want("table", `"v":1`, `"v":2`)
+	}
+}

@@ -1,0 +1,99 @@
+package derive
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/wasmill/wasmill/core/internal/backoff"
+	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/transform"
+)
+
+// checkingBacklog is the streamtime.Report.Stalled of a task whose backlogCheck has not read its partition yet.
+const checkingBacklog = "checking its backlog"
+
+// backlogCheck finds the strays in the backlogs of all partitions before a new task advances stream time. One partition would
+// otherwise close the windows of a key whose older records still wait in another.
+type backlogCheck struct {
+	unread    atomic.Bool // the task has yet to read its own backlog
+	pending   bool        // or to wait for the other tasks
+	next, end int64
+	readAt    time.Time
+}
+
+func (b *backlogCheck) init(t *task) {
+	by := t.pipeline.Partitioning()
+	b.pending = t.NoteStrays != nil && t.meta.Strays == metadata.StraysNone && t.meta.Step == nil && by.UsesTime && !by.OwnState
+	b.unread.Store(b.pending)
+}
+
+// admits returns false, after a bounded time, until the check has ended.
+func (b *backlogCheck) admits(ctx context.Context, t *task, until time.Time) (bool, error) {
+	if b.unread.Load() {
+		if done, err := b.read(ctx, t, until); !done {
+			return false, err
+		}
+		b.unread.Store(false)
+		b.readAt = time.Now()
+	}
+	for delays := backoff.New(time.Millisecond, 100*time.Millisecond); b.pending; {
+		if b.pending = b.othersRead(ctx, t); b.pending && (time.Now().After(until) || !delays.Wait(ctx.Done())) {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// read reports the strays up to the end that the partition had at its first call.
+func (b *backlogCheck) read(ctx context.Context, t *task, until time.Time) (done bool, _ error) {
+	if b.end == 0 {
+		b.end = t.source.DurableEnd()
+	}
+	x := transform.GetTransformer()
+	defer transform.PutTransformer(x)
+	var buf []byte
+	for b.next = max(b.next, t.next.Load(), t.source.Bounds().LogStart); b.next < b.end; {
+		if ok, err := t.strays.begin(ctx); !ok || time.Now().After(until) {
+			return false, err
+		}
+		f, err := t.source.FetchDurable(buf[:0], b.next, stretchBytes)
+		if err != nil || f.Next == b.next && !f.Pending { // the task reports an error when it gets there
+			break
+		}
+		if f.Next == b.next {
+			select {
+			case <-t.source.Advanced(b.next):
+			case <-time.After(time.Until(until)):
+			}
+		}
+		for batch, err := range record.All(f.Batches) {
+			if err != nil || batch.IsControl() || x.Decode(ctx, t.Budget, batch) != nil {
+				continue
+			}
+			found := t.strays.find(x.All(), batch.BaseOffset())
+			x.Release()
+			if found != nil {
+				return false, t.strays.note(ctx, *found)
+			}
+		}
+		buf, b.next = f.Batches, f.Next
+	}
+	return true, nil
+}
+
+// othersRead reports whether another task still reads its backlog. One that has not started may be unable to, so it counts
+// only briefly.
+func (b *backlogCheck) othersRead(ctx context.Context, t *task) bool {
+	partitions := t.strays.partitions
+	reports := t.ticker.graph.Reports(ctx, streamtime.Upstream{ID: t.meta.ID, Topic: t.meta.Topic, Partitions: partitions})
+	for number := range partitions {
+		r, known := reports[number]
+		if r.Stalled == checkingBacklog || (!known || r.Stalled == "paused") && time.Since(b.readAt) < reportAfter {
+			return true
+		}
+	}
+	return false
+}
