@@ -55,7 +55,9 @@ func referenceOf(versions []Version, since int64) int {
 func possibleVersions(versions []Version, since int64) (indexes []int) {
 	reference := referenceOf(versions, since)
 	for i, v := range versions {
-		if i == reference || v.Deleted == 0 && (i > reference || v.Registered != 0 || versions[reference].Registered != 0) {
+		// The stage may still wait at the records of a newer version, for example when its whole subject is deleted.
+		counts := v.Deleted == 0 || i > reference && since != 0 && v.Deleted > since
+		if i == reference || counts && (i > reference || v.Registered != 0 || versions[reference].Registered != 0) {
 			indexes = append(indexes, i)
 		}
 	}

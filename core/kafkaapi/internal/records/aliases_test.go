@@ -103,13 +103,17 @@ func TestASubjectWithTwoTimeUnitsOutlastsAStageThatExpectsOne(t *testing.T) {
 	s := startSite(t, 1)
 	s.toJSON()
 	s.putAvro("raw", timeIn("millis"), "\x04")
-	s.derive("plain", "recent", "filter", `{"keep":"value.at > 1"}`, 0)
+	s.derive("plain", "recent", "filter", `{"keep":"value.at > 2"}`, 0)
+	s.pause("recent", true)
 	s.putAvro("raw", timeIn("micros"), "\x06")
+	s.want("plain", `"at":2`, `"at":3`)
 	remove := func(permanent bool) error {
 		_, err := broker.NewSchemas(s.Broker).Serve(t.Context(), &registry.Request{Op: registry.DeleteSubject, Subject: "raw-value", Permanent: permanent})
 		return err
 	}
 	kafkatest.Must(t, remove(false))
+	s.pause("recent", false)
+	s.awaitReport("recent", "timestamp-micros")
 	if err := remove(true); err == nil || !strings.Contains(err.Error(), "time unit") {
 		t.Errorf("permanent deletion: %v", err)
 	}
