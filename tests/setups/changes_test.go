@@ -77,7 +77,8 @@ func planPauseOnError(g *generator) *change {
 	}
 	repaired := n.draw()
 	stages := slices.Insert(slices.Clone(repaired), g.IntN(len(repaired)), rejectIn(g.span(), client.OnErrorPause))
-	skips := len(g.rounds)%2 == 1
+	// checkWindows expects every record of the source in a window.
+	skips := len(g.rounds)%2 == 1 && !slices.ContainsFunc(repaired, func(s *stage) bool { return s.module == "aggregate" })
 	if skips {
 		g.kinds["skip a paused record"] = true
 	}
