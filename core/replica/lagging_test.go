@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/core/replica/replicatest"
 )
 
 // TestLaggingVoterVotesForWhomItDoesNotKnow: a server was cut off while the others were replaced. Its vote is needed, and
@@ -26,5 +28,23 @@ func TestLaggingVoterVotesForWhomItDoesNotKnow(t *testing.T) {
 		ms.network.Heal(c.id)
 		ms.write(1)
 		ms.expectEqual(d, c)
+	})
+}
+
+// A request to stand for election can arrive after the replica has copied a configuration in which it does not vote.
+func TestLearnerIsNotElected(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		ms := &members{t: t, network: replicatest.New("a"), timing: replicatest.Timing}
+		a := ms.found("a")
+		ms.write(1)
+		b := ms.join("b")
+		ms.setMembers([]raft.ServerID{"a"}, "b")
+		ms.expectEqual(a, b)
+		term := a.r.raft.Load().CurrentTerm()
+		ms.network.Elect(t, "b", func() bool { return a.r.raft.Load().CurrentTerm() > term })
+		if ms.write(1); ms.leader() != a {
+			t.Fatal("the learner leads")
+		}
+		ms.setMembers([]raft.ServerID{"b"})
 	})
 }

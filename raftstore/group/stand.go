@@ -1,7 +1,6 @@
 package group
 
 import (
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -52,10 +51,7 @@ type conceding interface {
 // Raft ignores this of a candidate, which after a split vote would wait for its election timeout: it concedes first.
 func (g *Group) Campaign() error {
 	term, state := g.raft.CurrentTerm(), g.raft.State()
-	votes := slices.ContainsFunc(g.raft.GetConfiguration().Configuration().Servers, func(s raft.Server) bool {
-		return s.ID == raft.ServerID(g.peers.sender.ID) && s.Suffrage == raft.Voter
-	})
-	if state == raft.Leader || !votes || !g.peers.mayStand() {
+	if state == raft.Leader || g.peers.checkCandidacy() != nil {
 		return nil
 	}
 	if g.peers.stall.lasts() {

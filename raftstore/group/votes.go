@@ -1,6 +1,8 @@
 package group
 
 import (
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -22,8 +24,28 @@ import (
 // were for is that a server which was removed does not disturb the others, and those vote for nobody while they have a
 // leader.
 
+var errNoVoter = errors.New("this server is not a voter in its own configuration")
+
+// checkCandidacy returns an error if this server must not ask for votes. Raft stands on a TimeoutNow request even if the
+// server has lost its vote since the request was sent, and the other servers would elect it.
+func (p *peers) checkCandidacy() error {
+	<-p.started
+	if !slices.ContainsFunc(p.raft.Load().GetConfiguration().Configuration().Servers, func(s raft.Server) bool {
+		return s.ID == raft.ServerID(p.sender.ID) && s.Suffrage == raft.Voter
+	}) {
+		return errNoVoter
+	}
+	if !p.mayStand() { // its election would fail, but would use up the others' votes and restart their timers
+		return errWithheld
+	}
+	return nil
+}
+
 // RequestVote implements raft.Transport.
 func (p *peers) RequestVote(id raft.ServerID, to raft.ServerAddress, args *raft.RequestVoteRequest, answer *raft.RequestVoteResponse) error {
+	if err := p.checkCandidacy(); err != nil {
+		return err
+	}
 	unnamed := *args
 	unnamed.ID = nil
 	asked := time.Now()
@@ -39,15 +61,11 @@ func (p *peers) RequestPreVote(id raft.ServerID, to raft.ServerAddress, args *ra
 	if p.stall.lasts() { // a server whose deferred sync hangs has the longest log, and would be elected again
 		return errStalled
 	}
-	if !p.mayStand() { // its election would fail, but would use up the others' votes and restart their timers
-		return errWithheld
-	}
-	err := p.Transport.RequestPreVote(id, to, args, answer)
-	r := p.raft.Load()
-	if r == nil {
+	if err := p.checkCandidacy(); err != nil {
 		return err
 	}
-	for _, s := range r.GetConfiguration().Configuration().Servers {
+	err := p.Transport.RequestPreVote(id, to, args, answer)
+	for _, s := range p.raft.Load().GetConfiguration().Configuration().Servers {
 		if err != nil || answer.Granted || answer.Term > args.Term {
 			break
 		}
