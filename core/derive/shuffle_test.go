@@ -157,6 +157,7 @@ func testAccountOfSplitRecords(t *testing.T, b *builtins) {
 	}
 	expect := func(want ...int64) {
 		t.Helper()
+		f.awaitCaughtUp("firsts") // the head counts its discards after it has written the parts
 		a := f.awaitAccount("firsts", 3, want[0])
 		if got := []int64{a.Records, a.Stored.Records, a.Filtered.Records, a.Rejected.Records, a.Discarded.Records}; !slices.Equal(got, want) {
 			t.Fatalf("records, stored, filtered, rejected and discarded are %v, want %v", got, want)
