@@ -143,10 +143,8 @@ func (p *Partitioning) Assign(ctx context.Context, records []pipeline.Emitted, k
 			}
 			value = decoded
 		}
-		if p.Inherited == 0 && p.ForeignKeys {
-			e.Partition = shuffle.PartitionBy(p.partitioner, key, partitions)
-		} else if p.Inherited == 0 {
-			e.Partition = p.selector.Partition(key, value, partitions)
+		if p.Inherited == 0 {
+			e.Partition = p.selector.Partition(p.partitioner, key, value, partitions)
 		} else if group := p.selector.Group(key, value); len(group) == 0 && (p.gathers || !p.ByPartition) {
 			e.Partition = partitions - 1
 		} else if p.ByPartition {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/record"
 )
 
 // maxDepth is the nesting beyond which the plugins reject a value.
@@ -47,11 +46,11 @@ func NewSelector(by string) (*Selector, error) {
 func (s *Selector) ReadsValue() bool { return s.by != "" && s.by != metadata.GroupByKey }
 
 // Partition returns the partition of a record's group.
-func (s *Selector) Partition(key, value []byte, partitions int32) int32 {
+func (s *Selector) Partition(partitioner metadata.Partitioners, key, value []byte, partitions int32) int32 {
 	if s.by == "" || partitions == 1 {
 		return 0
 	}
-	return record.PartitionForKey(s.Group(key, value), partitions)
+	return PartitionBy(partitioner, s.Group(key, value), partitions)
 }
 
 // Group returns the group of a record. It is empty if the field is missing or null, and may alias an argument.

@@ -45,9 +45,9 @@ func TestEqualNumbersShareAPartition(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := s.Partition(nil, []byte(`{"a":1}`), 1000)
+	want := s.Partition(0, nil, []byte(`{"a":1}`), 1000)
 	for _, value := range []string{`{"a":1.0}`, `{"a":1e0}`, `{"a":"1.0"}`} {
-		if got := s.Partition(nil, []byte(value), 1000); got != want {
+		if got := s.Partition(0, nil, []byte(value), 1000); got != want {
 			t.Errorf("%s is in partition %d, want %d", value, got, want)
 		}
 	}
@@ -62,7 +62,7 @@ func FuzzSelector(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, value []byte) {
-		if p := s.Partition(nil, value, 7); p < 0 || p >= 7 {
+		if p := s.Partition(0, nil, value, 7); p < 0 || p >= 7 {
 			t.Errorf("partition %d", p)
 		}
 	})
