@@ -2,6 +2,7 @@ package derive
 
 import (
 	"context"
+	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -60,7 +61,10 @@ func (b *backlogCheck) read(ctx context.Context, t *task, until time.Time) (done
 			return false, err
 		}
 		f, err := t.source.FetchDurable(buf[:0], b.next, stretchBytes)
-		if err != nil || f.Next == b.next && !f.Pending { // the task reports an error when it gets there
+		if err != nil {
+			return false, err
+		}
+		if f.Next == b.next && !f.Pending {
 			break
 		}
 		if f.Next == b.next {
@@ -70,8 +74,14 @@ func (b *backlogCheck) read(ctx context.Context, t *task, until time.Time) (done
 			}
 		}
 		for batch, err := range record.All(f.Batches) {
-			if err != nil || batch.IsControl() || x.Decode(ctx, t.Budget, batch) != nil {
+			if err == nil && batch.IsControl() {
 				continue
+			}
+			if err == nil {
+				err = x.Decode(ctx, t.Budget, batch)
+			}
+			if err != nil {
+				return false, fmt.Errorf("check the backlog from offset %d: %w", b.next, err)
 			}
 			found := t.strays.find(x.All(), batch.BaseOffset())
 			x.Release()
