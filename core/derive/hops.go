@@ -26,8 +26,7 @@ func (s *stretch) countHop(l *pipeline.Leaving) error {
 		}
 	}
 	headerHops.Set(l.Record, hops)
-	hopcount.DeadLetters.Copy(l.Record, &s.source[l.Source])
-	hopcount.Sinks.Keep(l.Record, &s.source[l.Source])
+	hopcount.Restore(l.Record, &s.source[l.Source])
 	return nil
 }
 

@@ -21,8 +21,7 @@ func RunView(ctx context.Context, view *transform.Pipeline, in pipeline.Input, r
 	for _, e := range result.Own {
 		if !e.Extra {
 			out[e.Source] = new(*e.Record)
-			hopcount.DeadLetters.Copy(out[e.Source], &in.Records[e.Source])
-			hopcount.Sinks.Keep(out[e.Source], &in.Records[e.Source])
+			hopcount.Restore(out[e.Source], &in.Records[e.Source])
 		}
 	}
 	return out, nil

@@ -122,8 +122,7 @@ func deadLetterOutputs(ctx context.Context, r *produceRequest, letter *record.Re
 		if e.Topic == "" {
 			e.Topic, e.Partition = topic.Name, number
 		}
-		hopcount.DeadLetters.Copy(e.Record, letter)
-		hopcount.Sinks.Keep(e.Record, letter)
+		hopcount.Restore(e.Record, letter)
 		if err := outputs.Add(e.Topic, e.Partition, *e.Record, 0); err != nil {
 			return nil, err
 		}

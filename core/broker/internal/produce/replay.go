@@ -173,8 +173,8 @@ func (r *resumption) leave(l *pipeline.Leaving) error {
 			l.Headers = append(slices.Clip(l.Headers), record.RecordHeader{Key: []byte(pipeline.HeaderRekeyed), Value: []byte("true")})
 		}
 		hopcount.Routes.Copy(l.Record, &r.Record)
-		hopcount.DeadLetters.Copy(l.Record, &r.Record)
 	}
+	hopcount.Restore(l.Record, &r.Record)
 	if l.Topic == "" {
 		return r.topic.Routing().Fits(l.Record, record.CodecNone)
 	}
