@@ -73,7 +73,7 @@ func (p *Partitions) Answer(ctx context.Context, name string, q linkquery.Questi
 	return a, nil
 }
 
-// trackRoutes raises the format version to the one at which watermarks cover the routes of write pipelines, unless it is held.
+// trackRoutes raises the format version to the one at which computed routes enter the graph, unless it is held.
 func (p *Partitions) trackRoutes(ctx context.Context, t *catalog.TopicState) error {
 	if !p.b.derivations.Manager.Fed(t.Meta, t.Replicas) {
 		return nil

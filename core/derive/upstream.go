@@ -27,6 +27,8 @@ type FlowOptions struct {
 	StoreFed    func(context.Context, *metadata.Topic) error
 	// NoteRoutes proposes the command.
 	NoteRoutes func(context.Context, metadata.NoteRoutes) error
+	// Unforeseen is lookup.Manager.Unforeseen.
+	Unforeseen func(ctx context.Context, derivation, topic string) (table string, err error)
 	// SinceDelay returns the time since the broker last delayed the writes to a partition.
 	SinceDelay func(topic metadata.TopicID, number int32) time.Duration
 	Lanes      ProducerLanes
@@ -99,7 +101,11 @@ func (g graph) Reports(ctx context.Context, of streamtime.Upstream) map[int32]st
 }
 
 // feeders returns the derivations, steps and write pipelines that are known to write to the source of d.
-func (g graph) feeders(image *metadata.Image, d *metadata.Derivation) (ids []uint64) {
+func (g graph) feeders(image *metadata.Image, d *metadata.Derivation) []uint64 {
+	return feedersOf(image, d, g.options.Flow != nil && image.AgreedVersion() >= metadata.FlowVersion)
+}
+
+func feedersOf(image *metadata.Image, d *metadata.Derivation, withPipelines bool) (ids []uint64) {
 	if d.IsTail() {
 		return []uint64{d.Declared().ID}
 	}
@@ -116,7 +122,7 @@ func (g graph) feeders(image *metadata.Image, d *metadata.Derivation) (ids []uin
 					ids = append(ids, step.ID)
 				}
 			}
-		case e.From.Kind == flowgraph.Pipeline && g.options.Flow != nil && image.AgreedVersion() >= metadata.FlowVersion:
+		case e.From.Kind == flowgraph.Pipeline && withPipelines:
 			id := streamtime.PipelineID(uint64(image.Topic(e.From.Name).ID))
 			if slices.Contains(ids, id) {
 				continue

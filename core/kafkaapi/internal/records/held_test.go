@@ -49,6 +49,15 @@ func TestWindowsInAHeldClusterWaitForTheWatermarkOfALink(t *testing.T) {
 	}
 }
 
+func TestAHeldSourceReportsTheWatermarkOfItsRoutes(t *testing.T) {
+	t.Parallel()
+	a, b := startHeldSite(t), startSite(t, 1)
+	a.routeUnordered()
+	b.link("a", a, "merged")
+	b.derive("merged", "counts", "aggregate", `{"size":"1m"}`, api.IdleTimeoutOff)
+	b.want("counts", `"count":2`, `"count":2`)
+}
+
 func TestAHeldClusterCopiesNoRenamedField(t *testing.T) {
 	t.Parallel()
 	a, b := startSite(t, 1), startHeldSite(t)
