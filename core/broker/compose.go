@@ -138,6 +138,9 @@ func (a *assembly) composeReconciler(to produce.Destinations, shares *catalog.Gu
 		Flow: &derive.FlowOptions{
 			LinkCurrent: a.links.Current, LinkLanes: a.links.Lanes, NoteRoutes: a.changes.NoteRoutes,
 			SinceDelay: a.delays.Since, Lanes: a.lanes, UnstoredFed: a.links.UnstoredFed, StoreFed: a.links.StoreFed,
+			Unforeseen: func(ctx context.Context, derivation, topic string) (string, error) { // a.lookups is set later
+				return a.lookups.Unforeseen(ctx, derivation, topic)
+			},
 		},
 	})
 	a.reconciler.Derivations = a.manager

@@ -26,6 +26,9 @@ func answerLogOriginOf(id uint64) string { return fmt.Sprintf("%s%d/answers", or
 // handoverOriginOf is the name of the mark with which a head leaves a partition of its changelog to the tail.
 func handoverOriginOf(id uint64) string { return fmt.Sprintf("%s%d/handover", originPrefix, id) }
 
+// firstTickOriginOf is the name under which a tail saves the offset of its first tick; see overtakeCheck.
+func firstTickOriginOf(id uint64) string { return fmt.Sprintf("%s%d/first-tick", originPrefix, id) }
+
 // derivationsOf returns the distinct derivations of origins.
 func derivationsOf(origins []string) (ids []uint64) {
 	for _, origin := range origins {

@@ -29,8 +29,33 @@ func (g graph) noteRoutes(ctx context.Context, id uint64, targets []transform.To
 	if len(note.Topics) == 0 || len(d.Routed) >= metadata.MaxRoutes {
 		return nil
 	}
-	if err := g.options.Flow.NoteRoutes(ctx, note); err != nil {
+	var err error
+	if note.Halt, err = g.checkForeseen(ctx, d, note.Topics); err == nil {
+		err = g.options.Flow.NoteRoutes(ctx, note)
+	}
+	if err != nil {
 		return fmt.Errorf("add a route to the graph of the flow: %w", err)
 	}
-	return nil
+	if now := g.options.Loader.Image().DerivationByID(id); now != nil && now.Halted != "" {
+		<-ctx.Done()
+	}
+	return ctx.Err()
+}
+
+// checkForeseen returns the reason for a pause if the readers of a table have not waited for a new route.
+func (g graph) checkForeseen(ctx context.Context, d *metadata.Derivation, topics []string) (reason string, _ error) {
+	if !d.RoutesNoted || g.options.Flow.Unforeseen == nil { // an older derivation may have used the route for long
+		return "", nil
+	}
+	for _, topic := range topics {
+		table, err := g.options.Flow.Unforeseen(ctx, d.Name, topic)
+		if err != nil {
+			return "", err
+		}
+		if table != "" {
+			return fmt.Sprintf("paused: a stage routes to topic %q, which is not in its routes, so the readers of table %q have not "+
+				"waited for these rows; they wait from now on: resume the derivation, and replay the joins that needed the rows", topic, table), nil
+		}
+	}
+	return "", nil
 }

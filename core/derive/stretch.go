@@ -273,6 +273,9 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 				return 0, err
 			}
 			skipped.waiveRefused(&x.Result)
+			if err := (overtakeCheck{s.task}).find(ctx, s, &x.Result, batch.BaseOffset()); err != nil {
+				return 0, err
+			}
 			if next, err = s.take(x, batch.BaseOffset(), behind()); next > s.begin {
 				s.answers.Keep()
 			}

@@ -142,6 +142,9 @@ func (t *task) nextTick(ctx context.Context) streamtime.Tick {
 
 func (t *task) appendTick(ctx context.Context, tick streamtime.Tick, now time.Time) error {
 	batch, err := tick.Batch(now.UnixMilli())
+	if err == nil {
+		err = overtakeCheck{t}.end(ctx, tick.Offset)
+	}
 	var done partition.Appended
 	if err == nil {
 		done, err = t.source.Append(ctx, partition.Append{Data: batch, Guard: t.guard})

@@ -111,12 +111,13 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 		if d.Retired, err = c.retire(old); err != nil {
 			return Result{}, err
 		}
-		d.FirstID, d.Routed, d.Skips, d.OrderedLate = old.FirstID, old.Routed, old.Skips, old.OrderedLate
+		d.FirstID, d.Skips, d.OrderedLate = old.FirstID, old.Skips, old.OrderedLate
+		d.Routed, d.RoutesNoted = old.Routed, old.RoutesNoted
 		if next.AgreedVersion() >= FlowVersion { // a resume acknowledges discarded records, and a new version must not
 			d.Resumed = old.Resumed
 		}
 	} else {
-		d.ID = next.nextDerived
+		d.ID, d.RoutesNoted = next.nextDerived, next.AgreedVersion() >= FlowVersion
 		next.nextDerived++
 		if c.Retire {
 			d.SourcePartitions = next.topics.Get(c.Topic).Partitions

@@ -100,11 +100,13 @@ type NoteRoutes struct {
 	// Pipeline is the topic of a write pipeline, in place of the ID of a derivation.
 	Pipeline string   `json:"pipeline,omitempty"`
 	Topics   []string `json:"topics"`
+	// Halt, unless empty, pauses the derivation with that reason if a topic is new.
+	Halt string `json:"halt,omitempty"`
 }
 
 func (NoteRoutes) kind() (string, int) { return "note_routes", 1 }
 
-func (c NoteRoutes) apply(next *Image, _ time.Time) (Result, error) {
+func (c NoteRoutes) apply(next *Image, at time.Time) (Result, error) {
 	extend := func(routed []string) []string {
 		return slices.DeleteFunc(sortedSet(slices.Concat(routed, c.Topics)), func(name string) bool { return next.Topic(name) == nil })
 	}
@@ -126,7 +128,9 @@ func (c NoteRoutes) apply(next *Image, _ time.Time) (Result, error) {
 	if slices.Equal(routed, d.Routed) {
 		return Result{}, nil
 	}
-	d.Routed = routed
+	if d.Routed = routed; c.Halt != "" && d.Halted == "" {
+		d.Paused, d.Halted, d.UpdatedAt = true, c.Halt, at
+	}
 	next.putDerivation(&d)
 	return Result{Changed: true, Derivation: &d}, nil
 }

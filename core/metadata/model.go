@@ -134,7 +134,7 @@ type Pipeline struct {
 	Candidate *Candidate `json:"candidate,omitempty"`
 	// AllWrites applies the pipeline also to routed, derived and dead-lettered records. It needs StateVersion.
 	AllWrites bool `json:"all_writes,omitempty"`
-	// Routed is as in Derivation. RoutesNoted means that the pipeline has never run without it. Both need FlowVersion.
+	// Routed and RoutesNoted are as in Derivation.
 	Routed      []string `json:"routed,omitempty"`
 	RoutesNoted bool     `json:"routes_noted,omitempty"`
 }
@@ -210,9 +210,10 @@ type Derivation struct {
 	IdleTimeoutMS int64 `json:"idle_timeout_ms,omitempty"`
 	// Removed lists the stateful stages that were removed since the last replay, oldest first. It needs WatermarkVersion.
 	Removed []RemovedStage `json:"removed,omitempty"`
-	// Routed lists, sorted, the topics that its modules have routed records to although no stage names them. It needs
-	// FlowVersion.
-	Routed []string `json:"routed,omitempty"`
+	// Routed lists, sorted, the topics that its modules have routed records to although no stage names them. RoutesNoted
+	// means that it has never run without that list. Both need FlowVersion.
+	Routed      []string `json:"routed,omitempty"`
+	RoutesNoted bool     `json:"routes_noted,omitempty"`
 	// Skips are the latest since the last replay, oldest first.
 	Skips []Skip `json:"skips,omitempty"`
 	// Strays applies to a stateful derivation that groups by the keys of a source with several partitions.

@@ -45,6 +45,9 @@ type Shuffle struct {
 	// Gathers sends the records without a group to the topic's last partition. That is one beyond Inherited, up to MaxPartitions,
 	// so that they start at their own stream time. It is not set if they may already have state.
 	Gathers bool `json:"gathers,omitempty"`
+	// Overtakes means that an inherited stream time may have passed records of other source partitions. The first of them that
+	// would be discarded pauses the derivation, which clears the field.
+	Overtakes bool `json:"overtakes,omitempty"`
 	// Merged is as in Grouping.
 	Merged bool `json:"merged,omitempty"`
 }

@@ -48,6 +48,8 @@ type NoteStrays struct {
 	Foreign bool `json:"foreign,omitempty"`
 	// Fed is set, alone, if the source is linked and has Topic.Fed. Stream time then needs ticks.
 	Fed bool `json:"fed,omitempty"`
+	// Overtaken is set, alone, to the position of a record; see Shuffle.Overtakes.
+	Overtaken string `json:"overtaken,omitempty"`
 	// KeySchema is set, alone, for the first key with a schema. It becomes the derivation's KeySchema.
 	KeySchema int `json:"key_schema,omitempty"`
 }
@@ -62,7 +64,8 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 	d := *step.Declared()
 	pins := c.KeySchema > 0 && d.KeySchema == KeySchemaUnseen
 	fed := c.Fed && d.Shuffle == nil && slices.ContainsFunc(d.Stages, Stage.hasState)
-	if !pins && !fed && !d.ChecksStrays() || d.Version != c.Version || d.Paused || d.Held {
+	overtaken := c.Overtaken != "" && d.Shuffle != nil && d.Shuffle.Overtakes
+	if !pins && !fed && !overtaken && !d.ChecksStrays() || d.Version != c.Version || d.Paused || d.Held {
 		return Result{}, nil
 	}
 	var err error
@@ -70,14 +73,19 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 	switch {
 	case pins:
 		d.KeySchema = c.KeySchema
-	case c.KeySchema != 0:
+	case overtaken:
+		d.Shuffle = new(*d.Shuffle)
+		d.Shuffle.Overtakes, d.Paused, d.UpdatedAt = false, true, at
+		d.Halted = fmt.Sprintf("paused: %s is for a window that another partition had closed before the derivation was repartitioned; "+
+			"replay the derivation to count such records, or resume it to discard them as late", c.Overtaken)
+	case c.KeySchema != 0, c.Overtaken != "":
 		return Result{}, nil
 	case d.Strays == StraysNone && c.RuledOut != 0 && d.RuledOut|c.RuledOut != AllPartitioners:
 		d.RuledOut |= c.RuledOut
 	case d.Strays == StraysNone && c.Foreign:
 		d.Strays = StraysForeign
 	case d.Strays == StraysNone:
-		err = shuffles{next}.convert(&d, Shuffle{Stage: stage, By: GroupByKey}, at)
+		err = shuffles{next}.convert(&d, Shuffle{Stage: stage, By: GroupByKey, Overtakes: true}, at)
 	case fed, c.Keyless && d.Shuffle == nil:
 		err = shuffles{next}.convert(&d, Shuffle{Stage: stage, By: GroupByPartition}, at)
 	case c.Found != "":

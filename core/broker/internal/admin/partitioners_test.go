@@ -83,6 +83,74 @@ func TestAWindowFindsTheSecondPartitionerInABacklog(t *testing.T) {
 	}
 }
 
+func TestARecordThatAnotherPartitionHasOvertakenIsNotDiscarded(t *testing.T) {
+	s, key := newCounting(t), disputedKey()
+	brokertest.MakeTopic(t, s.Broker, "windows", 1)
+	put := func(partition int32, minutes ...int64) {
+		for _, minute := range minutes {
+			r := record.Record{Key: key, Value: []byte("{}"), Timestamp: 1_600_000_020_000 + minute*60_000}
+			_, err := s.ProduceRecords(t.Context(), "in", []broker.InputRecord{{Partition: partition, Record: r}})
+			s.check(err)
+		}
+	}
+	await := func(what string, done func(*api.Derivation) bool) {
+		replicatest.Await(t, what, func() bool {
+			d, err := s.Derivation(t.Context(), "windows")
+			return err == nil && done(d)
+		})
+	}
+	alter := func(change api.DerivationChange) {
+		_, err := s.AlterDerivation(t.Context(), "windows", change, nil)
+		s.check(err)
+	}
+	_, _, err := s.PutDerivation(t.Context(), "windows", api.DerivationSpec{
+		Topic: "in", Output: "windows", IdleTimeoutMS: api.IdleTimeoutOff, Stages: []api.Stage{{Module: "aggregate", Config: []byte(`{"size":"1m"}`)}},
+	}, nil)
+	s.check(err)
+	put(0, 0, 2)
+	brokertest.ReadN(t, s.Broker, "windows", 0, 1)
+	put(1, 0, 2)
+	await("the derivation pauses", func(d *api.Derivation) bool {
+		if d.Account != nil && d.Account.Discarded.Records > 0 {
+			t.Fatalf("the account is %+v", d.Account)
+		}
+		return strings.Contains(d.PauseReason, "partition 1: the record at offset 0 is for a window that another partition had closed")
+	})
+	alter(api.DerivationChange{Paused: new(false)})
+	await("the record is discarded", func(d *api.Derivation) bool { return d.Account != nil && d.Account.Discarded.Records == 1 })
+	alter(api.DerivationChange{StartFrom: api.StartEarliest})
+	if got := brokertest.ReadN(t, s.Broker, "windows", 0, 2)[1]; !strings.Contains(got, `"count":2`) {
+		t.Errorf("after a replay, the first window is %s", got)
+	}
+}
+
+// A replay keeps the partitioner, and the state stays where it is whichever stages follow.
+func TestAnUpdateAfterAReplayKeepsThePartitioner(t *testing.T) {
+	s, key := newCounting(t), disputedKey()
+	brokertest.MakeTopic(t, s.Broker, "firsts", 1)
+	unique := api.Stage{Module: "unique", ID: "seen", Config: []byte(`{"within":"1d"}`)}
+	s.derive("in", "firsts", unique)
+	s.put(t, "in", 0, key)
+	brokertest.ReadN(t, s.Broker, "firsts", 0, 1)
+	s.put(t, "in", 1, key)
+	replicatest.Await(t, "the derivation is repartitioned", func() bool { return s.Parts.Meta.Image().Derivation("firsts").Shuffle != nil })
+	_, err := s.AlterDerivation(t.Context(), "firsts", api.DerivationChange{StartFrom: api.StartEarliest}, nil)
+	s.check(err)
+	brokertest.ReadN(t, s.Broker, "firsts", 0, 2)
+	s.derive("in", "firsts", unique, api.Stage{Module: "aggregate"})
+	s.put(t, "in", 0, key)
+	var a *api.Account
+	replicatest.Await(t, "the records are counted", func() bool {
+		d, err := s.Derivation(t.Context(), "firsts")
+		s.check(err)
+		a = d.Account
+		return a != nil && a.Records == 3
+	})
+	if a.Filtered.Records != 2 {
+		t.Errorf("unique has forgotten the key: %+v", a)
+	}
+}
+
 func TestAnUnknownPartitionerKeepsTheTotals(t *testing.T) {
 	s, key := newCounting(t), keyPlacedBy(0)
 	for n := range 4 {

@@ -191,6 +191,38 @@ func TestAJoinWaitsForAModuleThatNamesAFilledTable(t *testing.T) {
 	}
 }
 
+func TestAnUnforeseenRouteToATablePausesItsDerivation(t *testing.T) {
+	s := start(t, broker.Options{}, 1)
+	for _, name := range []string{"early", "late", "declared", "rest", "other", "derived"} {
+		brokertest.MakeTopic(t, s.Broker, name, 1)
+	}
+	byKey := s.script("by-key", `out.emit({topic: record.key, key: "a"});`)
+	s.derive("early", "rest", byKey)
+	s.derive("late", "rest", byKey)
+	byKey.Routes = []string{"ro*"}
+	s.derive("declared", "rest", byKey)
+	s.put("a", "0")
+	s.derive("probes", "derived", s.stage)
+	s.putAt("early", 0, 1, "rows", "1") // the join has had no record
+	brokertest.ReadN(t, s.Broker, "rows", 0, 2)
+	s.probe("a")
+	brokertest.WantValues(t, brokertest.ReadN(t, s.Broker, "derived", 0, 1), "1")
+	s.putAt("declared", 0, 1, "rows", "2")
+	brokertest.ReadN(t, s.Broker, "rows", 0, 3)
+	s.putAt("late", 0, 1, "other", "x") // it fills no table
+	brokertest.ReadN(t, s.Broker, "other", 0, 1)
+
+	s.putAt("late", 0, 2, "rows", "3")
+	replicatest.Await(t, "the router pauses", func() bool {
+		d, err := s.Derivation(t.Context(), "late")
+		return err == nil && strings.Contains(d.PauseReason, `readers of table "rows" have not waited`)
+	})
+	s.probe("a")
+	s.awaitWait(1, `waiting for derivation "late" (paused), which fills table "rows"`)
+	s.pause("late", false)
+	brokertest.WantValues(t, brokertest.ReadN(t, s.Broker, "derived", 0, 2), "1", "3")
+}
+
 // With ACLs, a stage's routes are all topics that its author may write.
 func TestAJoinDoesNotWaitForARouteThatIsOnlyPermitted(t *testing.T) {
 	s := start(t, broker.Options{}, 1)
