@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -86,18 +87,24 @@ func (j benchJoin) joinWhileRowsChange(n int) time.Duration {
 }
 
 // BenchmarkJoinBehindAFiller compares a join whose table a derivation fills with one whose table producers write. The two
-// alternate, and the results are medians.
+// alternate, and the results are medians. WASMILL_BENCH_BASE adds the first of them on another binary.
 func BenchmarkJoinBehindAFiller(b *testing.B) {
 	const orders = 500_000
-	broker := harness.Start(b, harness.Options{})
-	for _, plugin := range []string{"pass", "lookup"} {
-		cliOutput(b, broker, "module", "push", "--builtin", plugin)
+	start := func(binary string) *harness.Broker {
+		broker := harness.Start(b, harness.Options{Binary: binary})
+		for _, plugin := range []string{"pass", "lookup"} {
+			cliOutput(b, broker, "module", "push", "--builtin", plugin)
+		}
+		return broker
 	}
-	joins := []benchJoin{newBenchJoin(b, broker, "direct", false), newBenchJoin(b, broker, "filled", true)}
+	joins := []benchJoin{newBenchJoin(b, start(""), "direct", false), newBenchJoin(b, start(""), "filled", true)}
+	if base := os.Getenv("WASMILL_BENCH_BASE"); base != "" {
+		joins = append(joins, newBenchJoin(b, start(base), "base", true))
+	}
 	for _, j := range joins {
 		j.joinWhileRowsChange(orders) // warms up
 	}
-	var seconds, latencies [2][]float64
+	var seconds, latencies [3][]float64
 	for b.Loop() {
 		for i, j := range joins {
 			seconds[i] = append(seconds[i], j.joinWhileRowsChange(orders).Seconds())
@@ -108,7 +115,7 @@ func BenchmarkJoinBehindAFiller(b *testing.B) {
 		}
 	}
 	median := func(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
-	for i, name := range []string{"direct", "filled"} {
+	for i, name := range []string{"direct", "filled", "base"}[:len(joins)] {
 		b.ReportMetric(orders/median(seconds[i]), name+"-records/s")
 		b.ReportMetric(median(latencies[i]), name+"-ms")
 	}
