@@ -3,7 +3,6 @@
 package answers
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 
@@ -16,49 +15,10 @@ const (
 	fullBytes = 2 << 20
 	// A run of several records is split at maxRunBytes of answers. A single record may have maxRecordBytes.
 	maxRunBytes, maxRecordBytes = 4 << 20, 32 << 20
-	// overheadBytes is what an answer counts for, besides its table, key and value.
-	overheadBytes = 64
 )
 
 // ErrTooLarge means that the answers for one record exceed the limit.
 var ErrTooLarge = fmt.Errorf("one record looks up more than %d bytes of table rows", maxRecordBytes)
-
-// kind is stored.
-type kind uint8
-
-const (
-	kindMissing kind = iota
-	kindFound
-	kindFailed // the row is unusable, and the value is the reason
-)
-
-// question includes the stage, because each stage decodes rows in its own way.
-type question struct {
-	stage      int
-	table, key string
-}
-
-type answer struct {
-	kind  kind
-	value []byte
-}
-
-// Set has one answer for each stage, table and key. The zero value is empty.
-type Set struct {
-	all   map[question]answer
-	bytes int
-}
-
-// Bytes is the memory that the answers take, which is more than their stored form takes.
-func (s *Set) Bytes() int { return s.bytes }
-
-func (s *Set) add(q question, a answer) {
-	if s.all == nil {
-		s.all = map[question]answer{}
-	}
-	s.all[q] = a
-	s.bytes += overheadBytes + len(q.table) + len(q.key) + len(a.value)
-}
 
 // Recorder gives the runs of one range one answer for each key. Not for concurrent use.
 type Recorder struct {
@@ -69,8 +29,11 @@ type Recorder struct {
 	// New is set if Kept has an answer that Earlier lacks.
 	New bool
 
-	run     Set        // of the current run, except those in Kept
-	records func() int // of the current run
+	all      index      // Kept, followed by the answers of the current run
+	earlier  index      // of Earlier, from the first question on
+	runIsNew bool       // the current run has an answer that Earlier lacks
+	records  func() int // of the current run
+	question question   // memory for the one at hand
 }
 
 // Hook returns the hook for the runs.
@@ -80,20 +43,22 @@ func (r *Recorder) Hook() *pipeline.TableHook {
 
 // BeginRun forgets the answers that were not kept. records returns the size of the run's input, which shrinks if the
 // recorder ends the run with pipeline.ErrSplit.
-func (r *Recorder) BeginRun(records func() int) { r.run, r.records = Set{}, records }
-
-// Keep adds the answers of the current run to Kept.
-func (r *Recorder) Keep() {
-	for q, a := range r.run.all {
-		_, known := r.Earlier.all[q]
-		r.Kept.add(q, a)
-		r.New = r.New || !known
-	}
-	r.run = Set{}
+func (r *Recorder) BeginRun(records func() int) {
+	r.forgetRun()
+	r.records = records
 }
 
+func (r *Recorder) forgetRun() {
+	if r.runIsNew = false; r.all.count > r.Kept.count {
+		r.all = newIndex(r.Kept)
+	}
+}
+
+// Keep adds the answers of the current run to Kept.
+func (r *Recorder) Keep() { r.Kept, r.New = r.all.Set, r.New || r.runIsNew }
+
 // Full reports that the range must end.
-func (r *Recorder) Full() bool { return r.Kept.bytes >= fullBytes }
+func (r *Recorder) Full() bool { return r.Kept.Bytes() >= fullBytes }
 
 // recording is the tables of one stage.
 type recording struct {
@@ -104,13 +69,11 @@ type recording struct {
 
 // Get implements abi.Tables.
 func (r recording) Get(table string, key []byte) (value []byte, found bool, err error) {
-	q := question{r.stage, table, string(key)}
-	a, known := r.Kept.all[q]
+	r.question = r.question.set(r.stage, table, key)
+	hash := r.question.hash()
+	a, known := r.all.find(r.question, hash)
 	if !known {
-		a, known = r.run.all[q]
-	}
-	if !known {
-		if a, err = r.ask(q, key); err != nil {
+		if a, err = r.ask(table, key, hash); err != nil {
 			return nil, false, err
 		}
 	}
@@ -120,24 +83,30 @@ func (r recording) Get(table string, key []byte) (value []byte, found bool, err 
 	return a.value, a.kind == kindFound, nil
 }
 
-// ask adds an answer to the current run. Its error ends the run.
-func (r recording) ask(q question, key []byte) (answer, error) {
-	a, known := r.Earlier.all[q]
+// ask adds the answer to the question at hand to the current run. Its error ends the run.
+func (r recording) ask(table string, key []byte, hash uint32) (answer, error) {
+	if r.earlier.count < r.Earlier.count {
+		r.earlier = newIndex(r.Earlier)
+	}
+	a, known := r.earlier.find(r.question, hash)
 	if !known {
-		switch value, found, err := r.live.Get(q.table, key); {
+		switch value, found, err := r.live.Get(table, key); {
+		case err == nil && found:
+			a = answer{kindFound, value}
+		case err == nil:
 		case errors.As(err, new(*pipeline.AbortError)):
 			return a, err
-		case err != nil:
+		default:
 			a = answer{kindFailed, []byte(err.Error())}
-		case found:
-			a = answer{kindFound, bytes.Clone(value)}
 		}
+		r.runIsNew = true
 	}
-	switch r.run.add(q, a); {
-	case r.run.bytes > maxRunBytes && r.records() > 1:
-		r.run = Set{}
+	a = r.all.put(r.question, hash, a)
+	switch size := r.all.Bytes() - r.Kept.Bytes(); {
+	case size > maxRunBytes && r.records() > 1:
+		r.forgetRun()
 		return a, &pipeline.AbortError{Err: pipeline.ErrSplit}
-	case r.run.bytes > maxRecordBytes:
+	case size > maxRecordBytes:
 		return a, &pipeline.AbortError{Err: ErrTooLarge}
 	}
 	return a, nil

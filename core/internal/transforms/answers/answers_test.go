@@ -4,7 +4,10 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"maps"
+	"math/rand/v2"
 	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -96,6 +99,36 @@ func TestRetryGetsTheSameAnswers(t *testing.T) {
 	}
 }
 
+// A key has its first kept answer for good. The answers of a run that is not kept are forgotten.
+func TestRandomRunsAgreeWithAMap(t *testing.T) {
+	random, kept := rand.New(rand.NewPCG(1, 2)), map[string]string{}
+	check := func(r *Recorder, want map[string]string, key, live string) {
+		t.Helper()
+		if _, known := want[key]; !known {
+			want[key] = live
+		}
+		if got, _, err := r.Hook().Wrap(0, table{key: live}).Get("t", []byte(key)); err != nil || string(got) != want[key] {
+			t.Fatalf("key %s has %q, %v; want %q", key, got, err, want[key])
+		}
+	}
+	var r Recorder
+	for n := range 100 {
+		want := maps.Clone(kept)
+		r.BeginRun(func() int { return 1 })
+		for range random.IntN(200) {
+			check(&r, want, strconv.Itoa(random.IntN(5000)), strconv.Itoa(n))
+		}
+		if random.IntN(3) > 0 {
+			r.Keep()
+			kept = want
+		}
+	}
+	retry := Recorder{Earlier: stored(t, Entry{Answers: r.Kept})[0].Answers}
+	for key := range 5000 {
+		check(&retry, kept, strconv.Itoa(key), "retry")
+	}
+}
+
 func TestAbortIsNoAnswer(t *testing.T) {
 	var r Recorder
 	got := run(&r, 0, table{}, "abort")
@@ -125,7 +158,7 @@ func TestLimits(t *testing.T) {
 
 func TestEntryGolden(t *testing.T) {
 	e := Entry{Version: 3, Begin: 5, End: 300}
-	e.Answers.add(question{2, "t", "key"}, answer{kindFound, []byte("v")})
+	e.Answers.add(question(nil).set(2, "t", []byte("key")), answer{kindFound, []byte("v")})
 	const golden = "01" + "03" + "05" + "ac02" + "01" + "02" + "0174" + "036b6579" + "0176"
 	if got := hex.EncodeToString(e.encode()); got != golden {
 		t.Errorf("bytes changed:\n got %s\nwant %s", got, golden)
@@ -144,7 +177,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if again, err := decode(e.encode()); err != nil || !reflect.DeepEqual(again.Answers.all, e.Answers.all) {
+		if again, err := decode(e.encode()); err != nil || !reflect.DeepEqual(again, e) {
 			t.Errorf("%+v is read again as %+v, %v", e, again, err)
 		}
 	})

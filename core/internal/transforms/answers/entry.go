@@ -51,51 +51,61 @@ func (e *Entry) Batches(now time.Time) (data []byte, records int64, err error) {
 }
 
 func (e *Entry) encode() []byte {
-	b := append(make([]byte, 0, e.Answers.bytes), formatVersion)
+	b := append(make([]byte, 0, 1+3*binary.MaxVarintLen64+len(e.Answers.stored)), formatVersion)
 	for _, n := range []uint64{e.Version, uint64(e.Begin), uint64(e.End)} {
 		b = binary.AppendUvarint(b, n)
 	}
-	for q, a := range e.Answers.all {
-		b = binary.AppendUvarint(append(b, byte(a.kind)), uint64(q.stage))
-		b = appendField(appendField(appendField(b, q.table), q.key), a.value)
-	}
-	return b
+	return append(b, e.Answers.stored...)
 }
 
 func appendField[T string | []byte](b []byte, field T) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(field))), field...)
 }
 
-// decode returns an entry that refers to b.
-func decode(b []byte) (e Entry, err error) {
-	number := func(most uint64) uint64 {
-		n, size := binary.Uvarint(b)
-		if size <= 0 || n > most {
-			b, err = nil, ErrFormat
-			return 0
-		}
-		b = b[size:]
-		return n
+// fields reads the stored form. After an error, rest is empty.
+type fields struct {
+	rest []byte
+	err  error
+}
+
+func (f *fields) number(most uint64) uint64 {
+	n, size := binary.Uvarint(f.rest)
+	if size <= 0 || n > most {
+		f.rest, f.err = nil, ErrFormat
+		return 0
 	}
-	field := func() (content []byte) {
-		size := number(math.MaxInt32)
-		if size > uint64(len(b)) {
-			b, err = nil, ErrFormat
-			return nil
-		}
-		content, b = slices.Clip(b[:size]), b[size:]
-		return content
+	f.rest = f.rest[size:]
+	return n
+}
+
+func (f *fields) field() (content []byte) {
+	size := f.number(math.MaxInt32)
+	if size > uint64(len(f.rest)) {
+		f.rest, f.err = nil, ErrFormat
+		return nil
 	}
-	if version := number(math.MaxUint64); version != formatVersion {
+	content, f.rest = slices.Clip(f.rest[:size]), f.rest[size:]
+	return content
+}
+
+// answer reads the next answer, and its question into the memory of q.
+func (f *fields) answer(q question) (question, answer) {
+	k, stage := kind(f.number(uint64(kindFailed))), int(f.number(math.MaxInt32))
+	table, key, value := f.field(), f.field(), f.field()
+	return q.set(stage, string(table), key), answer{k, value}
+}
+
+func decode(b []byte) (e Entry, _ error) {
+	f := fields{rest: b}
+	if version := f.number(math.MaxUint64); version != formatVersion {
 		return e, fmt.Errorf("%w: version %d, this broker supports %d", ErrFormat, version, formatVersion)
 	}
-	e.Version, e.Begin, e.End = number(math.MaxUint64), int64(number(math.MaxInt64)), int64(number(math.MaxInt64))
-	for len(b) > 0 {
-		k, stage := kind(number(uint64(kindFailed))), int(number(math.MaxInt32))
-		table, key, value := field(), field(), field()
-		e.Answers.add(question{stage, string(table), string(key)}, answer{k, value})
+	e.Version, e.Begin, e.End = f.number(math.MaxUint64), int64(f.number(math.MaxInt64)), int64(f.number(math.MaxInt64))
+	for q, a := question(nil), (answer{}); len(f.rest) > 0; {
+		q, a = f.answer(q)
+		e.Answers.add(q, a)
 	}
-	return e, err
+	return e, f.err
 }
 
 // Fetch reads an answer log partition from an offset. It returns the offset to continue at.
