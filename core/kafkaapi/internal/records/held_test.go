@@ -52,10 +52,14 @@ func TestWindowsInAHeldClusterWaitForTheWatermarkOfALink(t *testing.T) {
 func TestAHeldSourceReportsTheWatermarkOfItsRoutes(t *testing.T) {
 	t.Parallel()
 	a, b := startHeldSite(t), startSite(t, 1)
-	a.routeUnordered()
+	a.route()
+	a.put("in", 1, 1, 0, linkMinute)
+	a.put("in", 0, 1, 0, linkMinute, 2*linkMinute)
 	b.link("a", a, "merged")
 	b.derive("merged", "counts", "aggregate", `{"size":"1m"}`, api.IdleTimeoutOff)
-	b.want("counts", `"count":2`, `"count":2`)
+	b.want("counts", `"count":2`)
+	a.put("in", 1, 1, linkMinute+1, 2*linkMinute)
+	b.want("counts", `"count":2`, `"count":3`)
 }
 
 func TestAHeldClusterCopiesNoRenamedField(t *testing.T) {

@@ -236,8 +236,8 @@ func TestAWindowCountsMergedRecordsWithoutTheSource(t *testing.T) {
 	b.want("promoted", `"count":2`, `"count":2`)
 }
 
-// routeUnordered routes three minutes from each of two partitions into the topic merged.
-func (s *linkSite) routeUnordered() {
+// route lets the two partitions of the topic in route their records into the topic merged.
+func (s *linkSite) route() {
 	s.t.Helper()
 	s.topic("in", 2, "delete")
 	s.topic("merged", 1, "delete")
@@ -245,6 +245,12 @@ func (s *linkSite) routeUnordered() {
 	route := api.Stage{Module: "route", Config: []byte(`{"routes":[{"when":"value.v exists","to":"merged"}]}`)}
 	_, _, err := s.SetPipeline(s.t.Context(), "in", api.PipelineSpec{Stages: []api.Stage{route}}, nil)
 	kafkatest.Must(s.t, err)
+}
+
+// routeUnordered routes three minutes from each partition.
+func (s *linkSite) routeUnordered() {
+	s.t.Helper()
+	s.route()
 	s.put("in", 0, 1, 0, linkMinute, 2*linkMinute)
 	s.put("in", 1, 1, 0, linkMinute, 2*linkMinute)
 }
