@@ -101,8 +101,19 @@ func (p fillerPass) hasUnwrittenOrigin(ctx context.Context) bool {
 	return false
 }
 
+// visit begins again if the fillers change meanwhile, because a record may then take a way that it has not visited.
 func (p fillerPass) visit(ctx context.Context) bool {
-	plan, links := p.plan(), map[uint64]bool{}
+	for plan := p.plan(); p.visitPlan(ctx, plan); {
+		visited := plan
+		if plan = p.plan(); plan.sameFillers(visited) {
+			return true
+		}
+	}
+	return false
+}
+
+func (p fillerPass) visitPlan(ctx context.Context, plan *fillerPlan) bool {
+	links := map[uint64]bool{}
 	for _, t := range plan.copied {
 		if t.Link == nil {
 			if !p.poll(ctx, func() (holder, bool) { return p.restored(t.ID) }) {

@@ -65,6 +65,11 @@ func planIn(graph *flow.Graph, image *metadata.Image, table string, reader flow.
 	return p
 }
 
+func (p *fillerPlan) sameFillers(other *fillerPlan) bool {
+	return slices.Equal(p.derivations, other.derivations) &&
+		slices.EqualFunc(p.copied, other.copied, func(a, b *metadata.Topic) bool { return a.ID == b.ID })
+}
+
 func (p *fillerPlan) empty() bool {
 	return len(p.copied)+len(p.derivations)+len(p.origins) == 0 && p.named == nil
 }

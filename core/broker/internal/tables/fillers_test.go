@@ -88,6 +88,24 @@ func TestAJoinWaitsForAChainOfFillers(t *testing.T) {
 	brokertest.WantValues(t, brokertest.ReadN(t, s.Broker, "derived", 0, 3), missing, "1", "1")
 }
 
+func TestAWaitingJoinFollowsAReplacedFiller(t *testing.T) {
+	s := start(t, broker.Options{}, 1)
+	s.chain(1)
+	s.pause("raw", true)
+	s.putAt("raw", 0, 1, "a", "1")
+	s.probe("a")
+	s.awaitWait(0, `waiting for derivation "raw" (paused), which fills table "rows"`)
+	spec := api.DerivationSpec{Topic: "clean", Output: "rows", Stages: []api.Stage{brokertest.Commands(t, s.Broker)}}
+	_, _, err := s.PutDerivation(t.Context(), "successor", spec, nil)
+	s.must(err)
+	s.pause("successor", true)
+	s.must(s.DeleteDerivation(t.Context(), "clean", nil))
+	s.pause("raw", false)
+	s.awaitWait(0, `waiting for derivation "successor" (paused), which fills table "rows"`)
+	s.pause("successor", false)
+	brokertest.WantValues(t, brokertest.ReadN(t, s.Broker, "derived", 0, 1), "1")
+}
+
 func TestAJoinWaitsForFillersOnOtherBrokers(t *testing.T) {
 	t.Parallel()
 	s := prepare(t, brokertest.NewTrio(t).Brokers[0], api.TopicSpec{Partitions: 3, Replication: 1})
