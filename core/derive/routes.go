@@ -27,7 +27,7 @@ func (g graph) noteRoutes(ctx context.Context, id uint64, targets []transform.To
 		}
 	}
 	if len(note.Topics) == 0 || len(d.Routed) >= metadata.MaxRoutes {
-		return nil
+		return awaitPause(ctx, d)
 	}
 	var err error
 	if note.Halt, err = g.checkForeseen(ctx, d, note.Topics); err == nil {
@@ -36,9 +36,15 @@ func (g graph) noteRoutes(ctx context.Context, id uint64, targets []transform.To
 	if err != nil {
 		return fmt.Errorf("add a route to the graph of the flow: %w", err)
 	}
-	if now := g.options.Loader.Image().DerivationByID(id); now != nil && now.Halted != "" {
-		<-ctx.Done()
+	return awaitPause(ctx, g.options.Loader.Image().DerivationByID(id))
+}
+
+// awaitPause keeps every task from writing to a route that may have paused the derivation, which is nil if it was deleted.
+func awaitPause(ctx context.Context, d *metadata.Derivation) error {
+	if d == nil || d.Halted == "" || len(d.Routed) == 0 {
+		return nil
 	}
+	<-ctx.Done()
 	return ctx.Err()
 }
 

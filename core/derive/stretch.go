@@ -269,20 +269,17 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 			if s.state != nil {
 				mark = s.table.Mark()
 			}
-			if err := s.runPart(ctx, x, in); err != nil {
+			if err := s.runPart(ctx, x, in, batch.BaseOffset()); err != nil {
 				return 0, err
 			}
 			skipped.waiveRefused(&x.Result)
-			if err := (overtakeCheck{s.task}).find(ctx, s, &x.Result, batch.BaseOffset()); err != nil {
-				return 0, err
-			}
 			if next, err = s.take(x, batch.BaseOffset(), behind()); next > s.begin {
 				s.answers.Keep()
 			}
 			if err == nil && next < behind() && s.state != nil && len(s.through.StateNames()) > 0 { // the state must end before next
 				s.table.Rollback(mark)
 				s.state.End = next
-				if err := s.runPart(ctx, x, in); err != nil {
+				if err := s.runPart(ctx, x, in, batch.BaseOffset()); err != nil {
 					return 0, err
 				}
 				return next, tail{s}.restoreOrder(&x.Result, batch.BaseOffset(), next)
@@ -298,17 +295,19 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 	return behind(), nil
 }
 
-// runPart runs the part at hand, which may become shorter.
-func (s *stretch) runPart(ctx context.Context, x *transform.Transformer, in transform.Input) error {
+// runPart runs the part at hand, which may become shorter. base is the offset of its batch.
+func (s *stretch) runPart(ctx context.Context, x *transform.Transformer, in transform.Input, base int64) error {
 	s.outputs.BeginRun()
 	s.answers.BeginRun(func() int { return len(x.Records()) })
 	switch err, by := x.Run(ctx, s.through, in), s.through.Partitioning(); {
-	case err == nil && by.Shuffles():
+	case err != nil:
+		return err
+	case by.Shuffles():
 		return head{s}.assign(ctx, &x.Result)
-	case err == nil && by.BareTail:
+	case by.BareTail:
 		return tail{s}.checkOutput(ctx, &x.Result)
 	default:
-		return err
+		return overtakeCheck{s.task}.find(ctx, s, &x.Result, base)
 	}
 }
 

@@ -211,9 +211,10 @@ func TestAJoinWaitsForAModuleThatNamesAFilledTable(t *testing.T) {
 
 func TestAnUnforeseenRouteToATablePausesItsDerivation(t *testing.T) {
 	s := start(t, broker.Options{}, 1)
-	for _, name := range []string{"early", "late", "declared", "rest", "other", "derived"} {
+	for _, name := range []string{"early", "declared", "rest", "other", "derived"} {
 		brokertest.MakeTopic(t, s.Broker, name, 1)
 	}
+	brokertest.MakeTopic(t, s.Broker, "late", 4)
 	byKey := s.script("by-key", `out.emit({topic: record.key, key: "a"});`)
 	s.derive("early", "rest", byKey)
 	s.derive("late", "rest", byKey)
@@ -230,13 +231,19 @@ func TestAnUnforeseenRouteToATablePausesItsDerivation(t *testing.T) {
 	s.putAt("late", 0, 1, "other", "x") // it fills no table
 	brokertest.ReadN(t, s.Broker, "other", 0, 1)
 
-	s.putAt("late", 0, 2, "rows", "3")
+	s.pause("late", true)
+	for number := range int32(4) {
+		s.putAt("late", number, 2, "rows", "3")
+	}
+	s.pause("late", false)
 	replicatest.Await(t, "the router pauses", func() bool {
 		d, err := s.Derivation(t.Context(), "late")
 		return err == nil && strings.Contains(d.PauseReason, `readers of table "rows" have not waited`)
 	})
 	s.probe("a")
 	s.awaitWait(1, `waiting for derivation "late" (paused), which fills table "rows"`)
+	rows, _ := brokertest.FetchOne(t, s.Broker, "rows", 0)
+	brokertest.WantValues(t, rows, "0", "1", "2")
 	s.pause("late", false)
 	brokertest.WantValues(t, brokertest.ReadN(t, s.Broker, "derived", 0, 2), "1", "3")
 }
