@@ -266,6 +266,7 @@ func (a *assembly) composeTables(shares *catalog.GuestShares) {
 		MaxBytes: cmp.Or(a.opts.MaxTableBytes, defaultMaxTableBytes), CacheBytes: a.opts.TableCacheBytes,
 	})
 	a.loader.UseTables(a.lookups)
+	a.derivations.SplitKeys = &admin.SplitKeys{Log: a.lookups.Log, Loader: a.loader, Unpack: shares.Unpack, Lifetime: a.ctx}
 	a.compaction.TombstoneAge = a.lookups.TombstoneAge
 	a.stageTables = stageTables{guard: a.guard, loader: a.loader, builtins: builtins{a.guard, a.modules}}
 	a.tables = &tables.Reporter{ID: a.id, Peers: a.member.Peers, Fresh: a.fresh, Copies: a.lookups}

@@ -27,6 +27,7 @@ type Derivations struct {
 	Transforms     *Transforms
 	Topics         *Topics
 	Manager        *derive.Manager
+	SplitKeys      *SplitKeys
 	DerivationWait time.Duration   // the constant, but in tests
 	Lifetime       context.Context // of the broker
 	// CheckStart is deploy.Service.CheckStart.
@@ -254,6 +255,8 @@ func (svc *Derivations) describeDerivation(ctx context.Context, m *metadata.Deri
 	info.Failures, info.Stats = stages.Failures, stages.Stats
 	if text, certain := svc.Topics.groupings(image).warning(ctx, image.Derivation(m.Name)); text != "" {
 		info.Warnings, info.SplitGroups = []string{text}, certain
+	} else if svc.SplitKeys.Found(image, image.Derivation(m.Name)) {
+		info.Warnings, info.SplitGroups = []string{splitWarning(m)}, true
 	}
 	return info
 }

@@ -127,12 +127,15 @@ func (g groupings) warning(ctx context.Context, d *metadata.Derivation) (text st
 	} else if !may {
 		return "", false
 	}
-	text = fmt.Sprintf("the records of a group can be in several partitions of topic %q, and each partition has its own state; "+
-		"replay the derivation to repartition it, which deletes the state", d.Topic)
-	if !certain {
+	if text = splitWarning(d); !certain {
 		text = "unless the earlier stages keep all keys (set keeps_keys), " + text
 	}
 	return text, certain
+}
+
+func splitWarning(d *metadata.Derivation) string {
+	return fmt.Sprintf("the records of a group can be in several partitions of topic %q, and each partition has its own state; "+
+		"replay the derivation to repartition it, which deletes the state", d.Topic)
 }
 
 // group sets c.Grouping. It follows the assignment of c.Stateful.

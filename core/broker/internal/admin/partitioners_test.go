@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
+	"github.com/wasmill/wasmill/plugins"
 	"github.com/wasmill/wasmill/wasm/javascript"
 )
 
@@ -148,6 +149,33 @@ func TestAnUpdateAfterAReplayKeepsThePartitioner(t *testing.T) {
 	})
 	if a.Filtered.Records != 2 {
 		t.Errorf("unique has forgotten the key: %+v", a)
+	}
+}
+
+func TestAnOlderDerivationReportsAKeyInTwoPartitions(t *testing.T) {
+	s := counting{groupingSandboxWith(t, broker.Options{HoldFormatVersion: metadata.FlowVersion - 1})}
+	wasm, err := plugins.Module("aggregate")
+	s.check(err)
+	aggregate := brokertest.Push(t, s.Broker, "aggregate", wasm)
+	for name, c := range map[string]struct {
+		plugin      api.Stage
+		left, right []byte
+		split       bool
+	}{
+		"one-key":  {aggregate, []byte("a"), []byte("a"), true},
+		"two-keys": {aggregate, []byte("a"), []byte("b"), false},
+		"keyless":  {aggregate, nil, nil, true},
+		"unique":   {api.Stage{Module: "unique", Config: []byte(`{"within":"1d"}`)}, nil, nil, false},
+	} {
+		brokertest.MakeTopic(t, s.Broker, name, 2)
+		brokertest.MakeTopic(t, s.Broker, name+"-out", 1)
+		s.put(t, name, 0, c.left)
+		s.put(t, name, 1, c.right)
+		s.derive(name, name+"-out", c.plugin)
+		d, err := s.Derivation(t.Context(), name+"-out")
+		if s.check(err); d.SplitGroups != c.split {
+			t.Errorf("%s: split groups: %t, %q", name, d.SplitGroups, d.Warnings)
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/transforms"
 	"github.com/wasmill/wasmill/core/api"
@@ -72,9 +73,8 @@ func (h *Health) examineDerivation(d client.Derivation) {
 	}
 	if d.SplitGroups {
 		h.Problems = append(h.Problems, problem{
-			What: "derivation", Name: d.Name,
-			Error:  "its groups span the partitions of topic " + d.Topic + ", so each partition has its own totals, or an older row can win",
-			Remedy: "'wasmill derive replay " + d.Name + "' repartitions it, deletes its state and processes the topic again.",
+			What: "derivation", Name: d.Name, Error: strings.Join(d.Warnings, "; "),
+			Remedy: "'wasmill derive replay " + d.Name + "' deletes its state and processes topic " + d.Topic + " again.",
 		})
 	}
 	for _, p := range d.Progress {
