@@ -254,38 +254,61 @@ func TestRestoreTopicKeepsADecidedTransaction(t *testing.T) {
 	}
 }
 
+// derive creates a derivation with one built-in stage, and names it after its output.
+func (s served) derive(t *testing.T, source, output, module, config string) {
+	must(s.PutModule(t.Context(), module, must(plugins.Module(module))(t)))(t)
+	spec := api.DerivationSpec{Topic: source, Output: output, Stages: []api.Stage{{Module: module, Config: []byte(config)}}}
+	_, _, err := s.broker.PutDerivation(t.Context(), output, spec, nil)
+	must(0, err)(t)
+}
+
+// awaitValues returns the values in partition 0 of a topic, once it has some number of them.
+func (s served) awaitValues(t *testing.T, topic string, count int) []string {
+	replicatest.Await(t, topic+" is filled", func() bool { return len(s.records(t, topic, 0)) >= count })
+	fetched := must(s.Fetch(t.Context(), client.FetchRequest{Partitions: []client.FetchFrom{{Topic: topic}}}))(t)
+	return recordtest.ValuesOf(t, fetched.Partitions[0].Batches)
+}
+
+func TestATableFromARestoredTopicKeepsTheNewestRow(t *testing.T) {
+	ctx, s, r := t.Context(), serve(t, t.TempDir()), repository(vfs.NewMem())
+	must(s.broker.CreateTopic(ctx, api.TopicSpec{Name: "in", Partitions: 2}))(t)
+	must(s.broker.CreateTopic(ctx, api.TopicSpec{Name: "table", Partitions: 1, Config: map[string]string{"cleanup.policy": "compact"}}))(t)
+	s.derive(t, "in", "t", "rekey", `{"fields":["id"]}`)
+	now, rows := time.Now().UnixMilli(), []string{`{"id":"a","v":"new"}`, `{"id":"a","v":"old"}`, `{"id":"b"}`}
+	for n, row := range rows {
+		in := record.Record{Value: []byte(row), Timestamp: now - int64(n)}
+		must(s.broker.ProduceRecords(ctx, "in", []broker.InputRecord{{Record: in, Partition: int32(n % 2)}}))(t)
+		s.awaitValues(t, "t", n+1)
+	}
+	m := must(r.Create(ctx, s.options))(t).Manifest
+	must(r.RestoreTopic(ctx, m, TopicOptions{Target: broker.NewBackups(s.broker), Topic: "t", As: "u"}))(t)
+
+	s.derive(t, "u", "table", "filter", `{"keep":"value.id exists"}`)
+	if got := s.awaitValues(t, "table", 2); !slices.Equal(got, []string{rows[0], rows[2]}) {
+		t.Errorf("the table has %q", got)
+	}
+}
+
 // The derivation is deleted before the backup, so only the partition shows that it has merged the records.
 func TestAWindowOnARestoredTopicCountsMergedRecords(t *testing.T) {
 	ctx, s, r := t.Context(), serve(t, t.TempDir()), repository(vfs.NewMem())
-	derive := func(source, output, module, config string) {
-		must(s.PutModule(ctx, module, must(plugins.Module(module))(t)))(t)
-		stages := []api.Stage{{Module: module, Config: []byte(config)}}
-		spec := api.DerivationSpec{Topic: source, Output: output, Stages: stages}
-		_, _, err := s.broker.PutDerivation(ctx, output, spec, nil)
-		must(0, err)(t)
-	}
-	await := func(topic string, count int) {
-		replicatest.Await(t, topic+" is filled", func() bool { return len(s.records(t, topic, 0)) >= count })
-	}
 	must(s.broker.CreateTopic(ctx, api.TopicSpec{Name: "in", Partitions: 2}))(t)
 	must(s.broker.CreateTopic(ctx, api.TopicSpec{Name: "counts", Partitions: 1}))(t)
-	derive("in", "t", "filter", `{"keep":"value.v exists"}`)
+	s.derive(t, "in", "t", "filter", `{"keep":"value.v exists"}`)
 	now := time.Now().UnixMilli()
 	for number := range int32(2) {
 		for minute := range int64(3) {
 			in := record.Record{Key: []byte("k"), Value: []byte(`{"v":1}`), Timestamp: now + minute*time.Minute.Milliseconds()}
 			must(s.broker.ProduceRecords(ctx, "in", []broker.InputRecord{{Record: in, Partition: number}}))(t)
 		}
-		await("t", 3*int(number+1))
+		s.awaitValues(t, "t", 3*int(number+1))
 	}
 	must(0, s.broker.DeleteDerivation(ctx, "t", nil))(t)
 	m := must(r.Create(ctx, s.options))(t).Manifest
 	must(r.RestoreTopic(ctx, m, TopicOptions{Target: broker.NewBackups(s.broker), Topic: "t", As: "u"}))(t)
 
-	derive("u", "counts", "aggregate", `{"size":"1m"}`)
-	await("counts", 2)
-	fetched := must(s.Fetch(ctx, client.FetchRequest{Partitions: []client.FetchFrom{{Topic: "counts"}}}))(t)
-	for _, total := range recordtest.ValuesOf(t, fetched.Partitions[0].Batches) {
+	s.derive(t, "u", "counts", "aggregate", `{"size":"1m"}`)
+	for _, total := range s.awaitValues(t, "counts", 2) {
 		if !strings.Contains(total, `"count":2`) {
 			t.Errorf("a window has %s, want both records", total)
 		}
