@@ -8,19 +8,18 @@ import (
 	flowgraph "github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/transform"
 )
 
 // noteRoutes adds the topics that a module has routed to, and that its definition does not name, to the graph of the flow.
 // It precedes the first write to them, so that joins, windows and sinks downstream know the edge from then on.
-func (g graph) noteRoutes(ctx context.Context, id uint64, targets []transform.Topic) error {
-	image := g.options.Loader.Image()
+func (g graph) noteRoutes(ctx context.Context, t *task) error {
+	image, id := g.options.Loader.Image(), t.meta.ID
 	d := image.DerivationByID(id)
-	if d == nil || len(targets) < 2 || g.options.Flow == nil || image.AgreedVersion() < metadata.FlowVersion {
+	if d == nil || len(t.targets) < 2 || g.options.Flow == nil || image.AgreedVersion() < metadata.FlowVersion {
 		return nil
 	}
 	edges, note := flows.Of(image).From(flowgraph.Derivation.Named(d.Name)), metadata.NoteRoutes{ID: id}
-	for _, target := range targets {
+	for _, target := range t.targets {
 		if target.Name != d.Output && !slices.Contains(d.Routed, target.Name) &&
 			!slices.ContainsFunc(edges, func(e flowgraph.Edge) bool { return e.To.Name == target.Name && !e.Possible }) {
 			note.Topics = append(note.Topics, target.Name)
@@ -30,7 +29,15 @@ func (g graph) noteRoutes(ctx context.Context, id uint64, targets []transform.To
 		return awaitPause(ctx, d)
 	}
 	var err error
-	if note.Halt, err = g.checkForeseen(ctx, d, note.Topics); err == nil {
+	switch {
+	case t.finishing(): // the first attempt was checked
+	case d.Version != t.meta.Version: // the graph has the routes of the task's successor
+		<-ctx.Done()
+		return ctx.Err()
+	default:
+		note.Halt, err = g.checkForeseen(ctx, d, note.Topics)
+	}
+	if err == nil {
 		err = g.options.Flow.NoteRoutes(ctx, note)
 	}
 	if err != nil {

@@ -29,6 +29,9 @@ func planFillers(image *metadata.Image, table string, reader flow.Node, named []
 		if len(named) > 0 {
 			g = g.With(named)
 		}
+		if g == graph {
+			return nil
+		}
 		wider := planIn(g, image, table, reader)
 		if !slices.ContainsFunc(wider.derivations, func(name string) bool { return !slices.Contains(p.derivations, name) }) {
 			return nil
