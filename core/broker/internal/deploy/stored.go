@@ -66,7 +66,8 @@ func (s *changeset) rewriteOf(n flow.Node, steps []flow.Node) *rewrite {
 		w.old = nil // some stored records have not passed the pipeline
 	}
 	for _, other := range steps { // new derivations take the place of a deleted one
-		if s.deletes(n) && other.Kind == flow.Derivation && !s.changes[other].existed && w.writesAny(s.after.below(flow.Carries, other)) {
+		if s.deletes(n) && other.Kind == flow.Derivation && !s.changes[other].existed && w.writesAny(s.after.below(flow.Carries, other)) &&
+			!w.replacesAnother(other, steps) {
 			w.now = append(w.now, s.after.effects(other)...)
 		}
 	}
@@ -80,6 +81,17 @@ func (s *changeset) rewriteOf(n flow.Node, steps []flow.Node) *rewrite {
 		}
 	}
 	return w
+}
+
+// replacesAnother reports whether a new derivation has the source and output of a deleted one, but not those of w.step. It is
+// then compared with that one.
+func (w *rewrite) replacesAnother(added flow.Node, steps []flow.Node) bool {
+	d := w.after.Derivation(added.Name)
+	replaces := func(n flow.Node) bool {
+		old := w.before.Derivation(n.Name)
+		return n.Kind == flow.Derivation && w.deletes(n) && old.Topic == d.Topic && old.Output == d.Output
+	}
+	return !replaces(w.step) && slices.ContainsFunc(steps, replaces)
 }
 
 func (w *rewrite) writesAny(steps map[flow.Node]bool) bool {

@@ -58,6 +58,8 @@ func TestStoredRecordsAreNotExposed(t *testing.T) {
 		return c
 	}
 	joins := func(texts ...string) api.DeploymentChange { return derivation("events", "out", stages(texts...)) }
+	refill := fill("pass")
+	refill.Name, refill.Derivation.StartFrom = "refill", "latest"
 	sink := json.RawMessage(`{"topic":"mid","http":{"url":"http://127.0.0.1:1"}}`)
 	b := single(t)
 	brokertest.Push(t, b, "custom", wasmtest.Identity())
@@ -90,6 +92,10 @@ func TestStoredRecordsAreNotExposed(t *testing.T) {
 		"a new step starts at latest": {flow{fill("pass")}, flow{fill(mask), publish("d", "latest", "pass")}, ""},
 		"a new step has the mask":     {flow{fill("pass")}, flow{fill(mask), publish("d", "", mask)}, ""},
 		"a mask moves in a chain":     {flow{fill("pass"), publish("d", "", "custom")}, flow{fill("custom"), publish("d", "", "pass")}, ""},
+		"a chain is renamed": {
+			flow{fill("pass"), publish("c", "", mask), joins("pass")},
+			flow{deletion("derivation", "mid"), refill, deletion("derivation", "c"), publish("d", "latest", mask), joins(join)}, "",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, topic := range []string{"in", "mid", "out", "events"} {
