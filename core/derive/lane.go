@@ -167,10 +167,10 @@ func (t *task) report() (streamtime.Report, bool) {
 	switch {
 	case t.meta.Paused:
 		r.Stalled = "paused"
-	case t.failed.Load() != nil:
-		r.Stalled = "failing"
 	case r.Next < r.Inflow.End && t.backlog.unread.Load() && r.Next < t.source.DurableEnd():
 		r.Stalled = checkingBacklog
+	case t.failed.Load() != nil:
+		r.Stalled = "failing"
 	case r.Next < r.Inflow.End && time.Since(lane.caughtUp) > behindAfter:
 		r.Stalled = "behind"
 	}

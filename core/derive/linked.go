@@ -110,7 +110,7 @@ func (m *Manager) Lanes(ctx context.Context, topic *metadata.Topic, led map[int3
 		l := linkquery.Lane{Partition: number}
 		l.Fed = (in.Fed || len(declared) > 0) && hasWatermarks(o.Loader.Image())
 		if l.Quiet = streamtime.Forever; l.Fed {
-			l.Watermark, _ = m.exports.get(g, exportKey{topic.ID, timeout}).Watermark(ctx, in)
+			l.Watermark, _ = m.exports.get(g, exportKey{topic.ID, timeout}).Watermark(ctx, in, declared...)
 			l.Holder, l.Timer.Holder = "", "" // the link's user may not describe them
 		}
 		if timeout != streamtime.Forever {

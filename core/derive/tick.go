@@ -51,16 +51,20 @@ func (t *task) stages() (stages []*state.Stage) {
 
 func hasTimer(s *state.Stage) bool { return s.NextTimer() != math.MaxInt64 }
 
-// writers is inflow with the derivations and pipelines that are configured to write to the source.
-func (t *task) writers() streamtime.Inflow {
-	in, declared := t.inflow(), t.ticker.feeders(t.meta)
+// writers is inflow with the derivations and pipelines that are configured to write to the source, which it also returns.
+func (t *task) writers() (in streamtime.Inflow, declared []uint64) {
+	in, declared = t.inflow(), t.ticker.feeders(t.meta)
 	in.Fed, in.Feeders = in.Fed || len(declared) > 0, slices.Concat(in.Feeders, declared)
-	return in
+	return in, declared
 }
 
 // mustHold reports whether records must stop advancing stream time. That changes their results, so it takes a new plan.
 func (t *task) mustHold() bool {
-	return !t.plan.Held && t.stateful() && hasWatermarks(t.Loader.Image()) && t.writers().Fed
+	if t.plan.Held || !t.stateful() || !hasWatermarks(t.Loader.Image()) {
+		return false
+	}
+	in, _ := t.writers()
+	return in.Fed
 }
 
 // alarm fires when tick must be called again although no record has arrived.
@@ -109,8 +113,9 @@ func (t *task) tick(ctx context.Context) error {
 
 // nextTick returns the tick that holds at the end of the source.
 func (t *task) nextTick(ctx context.Context) streamtime.Tick {
-	k, in := &t.ticker, t.writers()
-	w, asOf := k.tracker.Watermark(ctx, in)
+	k := &t.ticker
+	in, declared := t.writers()
+	w, asOf := k.tracker.Watermark(ctx, in, declared...)
 	accepting, delayed := t.undelayed(t.Loader.Image().Topic(t.meta.Topic), t.number, streamtime.Forever)
 	if t.meta.IdleTimeoutMS >= 0 {
 		w.Quiet = min(w.Quiet, accepting)

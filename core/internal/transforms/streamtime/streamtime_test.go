@@ -138,6 +138,13 @@ func TestWatermark(t *testing.T) {
 	}
 }
 
+func TestAFeederThatWasJustDeletedHoldsTheWatermark(t *testing.T) {
+	tracker := NewTracker(reports{1: {at(9, quiet)}}, 7, timeout)
+	if w, _ := tracker.Watermark(t.Context(), fedBy(1, 2), 1, 2); w.Time != Unknown || tracker.Idle(w) {
+		t.Errorf("the watermark is %+v, although derivation 2 may have a successor", w)
+	}
+}
+
 func TestWatermarkPassesATaskThatNeverCatchesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		graph := reports{}

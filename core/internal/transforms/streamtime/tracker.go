@@ -96,13 +96,13 @@ func NewTracker(graph Graph, self uint64, timeout time.Duration) *Tracker {
 func (t *Tracker) Idle(w Watermark) bool { return w.Quiet >= t.timeout }
 
 // Watermark returns the watermark of a source partition. Every record that it covers is in the partition when the call
-// returns. The reports that it is based on are not older than asOf.
-func (t *Tracker) Watermark(ctx context.Context, in Inflow) (w Watermark, asOf time.Time) {
+// returns. The reports that it is based on are not older than asOf. declared are those of in.Feeders that the metadata names.
+func (t *Tracker) Watermark(ctx context.Context, in Inflow, declared ...uint64) (w Watermark, asOf time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	asOf = time.Now()
 	maps.DeleteFunc(t.upstreams, func(_ uint64, u *tracked) bool { return asOf.Sub(u.ended) > forgetAfter })
-	w = t.merge(t.feedersLocked(ctx, in.Feeders), producers(in, "the source"))
+	w = t.merge(t.feedersLocked(ctx, in.Feeders, declared), producers(in, "the source"))
 	for _, id := range in.Feeders {
 		if u := t.upstreams[id]; u != nil && u.began.Before(asOf) {
 			asOf = u.began
@@ -132,19 +132,21 @@ func (w Watermark) boundedBy(timer Timer) Watermark {
 	return w
 }
 
-func (t *Tracker) feedersLocked(ctx context.Context, ids []uint64) Watermark {
+func (t *Tracker) feedersLocked(ctx context.Context, ids, declared []uint64) Watermark {
 	w := noInput
 	for _, id := range ids {
-		w = t.merge(w, t.derivationLocked(ctx, id))
+		w = t.merge(w, t.derivationLocked(ctx, id, slices.Contains(declared, id)))
 	}
 	return w
 }
 
 // derivationLocked returns the watermark of the outputs of a derivation.
-func (t *Tracker) derivationLocked(ctx context.Context, id uint64) Watermark {
+func (t *Tracker) derivationLocked(ctx context.Context, id uint64, declared bool) Watermark {
 	upstream, exists := t.graph.Upstream(id)
 	if !exists || id == t.self {
-		delete(t.upstreams, id)
+		if delete(t.upstreams, id); !exists && declared { // the list is outdated, and may lack a successor
+			return Watermark{Time: Unknown, Stalled: true, Holder: "a change of the flow"}
+		}
 		return noInput
 	}
 	u := t.upstreams[id]
@@ -170,7 +172,7 @@ func (t *Tracker) sampleLocked(ctx context.Context, of Upstream, u *tracked) Wat
 	}
 	slices.Sort(feeders)
 	feeders = slices.Compact(feeders)
-	fed := t.feedersLocked(ctx, feeders)
+	fed := t.feedersLocked(ctx, feeders, of.Feeders)
 	if len(feeders) > 0 {
 		reports = t.graph.Reports(ctx, of) // again: each Inflow.End must include the records that fed covers
 	}
