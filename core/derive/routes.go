@@ -8,19 +8,23 @@ import (
 	flowgraph "github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/transform"
 )
 
 // noteRoutes adds the topics that a module has routed to, and that its definition does not name, to the graph of the flow.
 // It precedes the first write to them, so that joins, windows and sinks downstream know the edge from then on.
-func (g graph) noteRoutes(ctx context.Context, t *task) error {
+func (g graph) noteRoutes(ctx context.Context, t *task, outputs []transform.Output) error {
 	image, id := g.options.Loader.Image(), t.meta.ID
 	d := image.DerivationByID(id)
 	if d == nil || len(t.targets) < 2 || g.options.Flow == nil || image.AgreedVersion() < metadata.FlowVersion {
 		return nil
 	}
 	edges, note := flows.Of(image).From(flowgraph.Derivation.Named(d.Name)), metadata.NoteRoutes{ID: id}
+	gets := func(target transform.Topic) bool { // the plan also has the routes of earlier versions
+		return slices.ContainsFunc(outputs, func(o transform.Output) bool { return o.Topic.ID == target.ID && len(o.Batches) > 0 })
+	}
 	for _, target := range t.targets {
-		if target.Name != d.Output && !slices.Contains(d.Routed, target.Name) &&
+		if target.Name != d.Output && !slices.Contains(d.Routed, target.Name) && gets(target) &&
 			!slices.ContainsFunc(edges, func(e flowgraph.Edge) bool { return e.To.Name == target.Name && !e.Possible }) {
 			note.Topics = append(note.Topics, target.Name)
 		}

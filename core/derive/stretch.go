@@ -139,7 +139,7 @@ func (s *stretch) complete(ctx context.Context, f partition.Fetched) (next int64
 	if err := t.change(ctx, plan); err != nil {
 		return 0, err
 	}
-	if err := t.ticker.graph.noteRoutes(ctx, t); err != nil {
+	if err := t.ticker.graph.noteRoutes(ctx, t, outputs); err != nil {
 		return 0, err
 	}
 	if err := s.storeAnswers(ctx, next); err != nil {

@@ -61,8 +61,20 @@ type fillerPass struct {
 	remote  *remoteWaiter // nil unless the reader is in another cluster
 }
 
-// run returns false if the pass was abandoned.
+// run returns false if the pass was abandoned. It begins again if the fillers change meanwhile, because a record may then take a
+// way that it has not visited.
 func (p fillerPass) run(ctx context.Context) bool {
+	for plan := p.plan(); p.visitAll(ctx); {
+		visited := plan
+		if plan = p.plan(); plan.sameFillers(visited) {
+			return true
+		}
+	}
+	return false
+}
+
+// visitAll visits the possible fillers, and then the known ones.
+func (p fillerPass) visitAll(ctx context.Context) bool {
 	unwritten := func() bool { return p.hasUnwrittenOrigin(ctx) }
 	if p.plan().named != nil || unwritten() {
 		wider := p
@@ -101,19 +113,8 @@ func (p fillerPass) hasUnwrittenOrigin(ctx context.Context) bool {
 	return false
 }
 
-// visit begins again if the fillers change meanwhile, because a record may then take a way that it has not visited.
 func (p fillerPass) visit(ctx context.Context) bool {
-	for plan := p.plan(); p.visitPlan(ctx, plan); {
-		visited := plan
-		if plan = p.plan(); plan.sameFillers(visited) {
-			return true
-		}
-	}
-	return false
-}
-
-func (p fillerPass) visitPlan(ctx context.Context, plan *fillerPlan) bool {
-	links := map[uint64]bool{}
+	plan, links := p.plan(), map[uint64]bool{}
 	for _, t := range plan.copied {
 		if t.Link == nil {
 			if !p.poll(ctx, func() (holder, bool) { return p.restored(t.ID) }) {

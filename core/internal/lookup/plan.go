@@ -13,6 +13,7 @@ type fillerPlan struct {
 	image       *metadata.Image
 	copied      []*metadata.Topic // upstream topics that a link or a restore fills
 	derivations []string          // each after those that feed it
+	steps       []uint64          // their ids, which a replay or a repartitioning changes
 	paused      bool              // one of them does not run
 
 	// A computed route enters the graph with its first record. A reader therefore also waits for named, which has the
@@ -63,13 +64,20 @@ func planIn(graph *flow.Graph, image *metadata.Image, table string, reader flow.
 	for _, n := range graph.Fillers(table, reader) {
 		if d := image.Derivation(n.Name); n.Kind == flow.Derivation && d != nil {
 			p.derivations, p.paused = append(p.derivations, d.Name), p.paused || d.Paused
+			for _, step := range d.Steps() {
+				p.steps = append(p.steps, step.ID)
+			}
 		}
 	}
 	return p
 }
 
+// sameFillers accepts nil plans.
 func (p *fillerPlan) sameFillers(other *fillerPlan) bool {
-	return slices.Equal(p.derivations, other.derivations) &&
+	if p == other || p == nil || other == nil {
+		return p == other
+	}
+	return slices.Equal(p.steps, other.steps) && p.named.sameFillers(other.named) && p.widened.sameFillers(other.widened) &&
 		slices.EqualFunc(p.copied, other.copied, func(a, b *metadata.Topic) bool { return a.ID == b.ID })
 }
 

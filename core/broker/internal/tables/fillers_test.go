@@ -106,6 +106,25 @@ func TestAWaitingJoinFollowsAReplacedFiller(t *testing.T) {
 	brokertest.WantValues(t, brokertest.ReadN(t, s.Broker, "derived", 0, 1), "1")
 }
 
+func TestAWaitingJoinFollowsASuccessorThatOnlyNamesTheTable(t *testing.T) {
+	s := start(t, broker.Options{}, 1)
+	for _, name := range []string{"raw", "other", "rest", "derived"} {
+		brokertest.MakeTopic(t, s.Broker, name, 1)
+	}
+	s.put("a", "0")
+	s.derive("raw", "rows")
+	s.derive("probes", "derived", s.stage)
+	s.pause("raw", true)
+	s.putAt("raw", 0, 1, "a", "1")
+	s.probe("a")
+	s.awaitWait(0, `waiting for derivation "raw" (paused), which fills table "rows"`)
+	s.derive("other", "rest", s.script("router", `out.route('rows');`))
+	s.pause("other", true)
+	s.putAt("other", 0, 1, "a", "2")
+	s.must(s.DeleteDerivation(t.Context(), "raw", nil))
+	s.awaitWait(0, `waiting for derivation "other" (paused), which may fill table "rows"; list the routes of the stages that run your own modules`)
+}
+
 func TestAJoinWaitsForFillersOnOtherBrokers(t *testing.T) {
 	t.Parallel()
 	s := prepare(t, brokertest.NewTrio(t).Brokers[0], api.TopicSpec{Partitions: 3, Replication: 1})
@@ -246,6 +265,23 @@ func TestAnUnforeseenRouteToATablePausesItsDerivation(t *testing.T) {
 	brokertest.WantValues(t, rows, "0", "1", "2")
 	s.pause("late", false)
 	brokertest.WantValues(t, brokertest.ReadN(t, s.Broker, "derived", 0, 2), "1", "3")
+}
+
+func TestAnUpdateThatRemovesARouteDoesNotPause(t *testing.T) {
+	s := start(t, broker.Options{}, 1)
+	for _, name := range []string{"raw", "rest", "derived"} {
+		brokertest.MakeTopic(t, s.Broker, name, 1)
+	}
+	router := s.script("by-key", `out.emit({topic: record.key, key: "a"});`)
+	router.Routes = []string{"rows"}
+	s.derive("raw", "rest", router)
+	s.derive("probes", "derived", s.stage)
+	s.putAt("raw", 0, 1, "rows", "1")
+	s.probe("a")
+	brokertest.WantValues(t, brokertest.ReadN(t, s.Broker, "derived", 0, 1), "1")
+	s.derive("raw", "rest", s.script("keep", `out.keep();`))
+	s.putAt("raw", 0, 2, "a", "2")
+	brokertest.WantValues(t, brokertest.ReadN(t, s.Broker, "rest", 0, 1), "2")
 }
 
 // With ACLs, a stage's routes are all topics that its author may write.
