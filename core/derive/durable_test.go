@@ -7,6 +7,7 @@ import (
 	"math/rand"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/hashicorp/raft"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
+	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/raftstore/group"
 	"github.com/wasmill/wasmill/raftstore/log"
@@ -266,8 +268,10 @@ func TestFoundRecordsWithoutTheirSource(t *testing.T) {
 }
 
 // TestOutputLosesItsEnd: an output that was opened anew with less than was derived into it gets that again, also when
-// more is derived into it before the position is saved.
-func TestOutputLosesItsEnd(t *testing.T) {
+// more is derived into it before the position is saved. On the fake clock, no periodic save comes first.
+func TestOutputLosesItsEnd(t *testing.T) { synctest.Test(t, testOutputLosesItsEnd) }
+
+func testOutputLosesItsEnd(t *testing.T) {
 	for _, more := range [][]string{nil, {"k1"}} {
 		c := newCluster(map[string]int{"source": 1, "derived": 1})
 		m, _ := manage(t, c)
@@ -286,9 +290,10 @@ func TestOutputLosesItsEnd(t *testing.T) {
 		}
 		source.set(func() { source.hold = nil })
 		close(second)
-		for next := int64(0); next < int64(1+len(more)); {
-			next, _ = source.savedPosition(origin)
-		}
+		replicatest.Await(t, "the position is saved", func() bool {
+			next, _ := source.savedPosition(origin)
+			return next >= int64(1+len(more))
+		})
 		wantValues(t, "derived", derived.values(t), append([]string{"k0"}, more...)...)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
@@ -39,7 +40,10 @@ func (p *fakePartition) savedPosition(origin string) (next int64, ok bool) {
 }
 
 // TestEndKeepsTheSavedPosition: a task that ends before it has read its saved position leaves it as it is.
-func TestEndKeepsTheSavedPosition(t *testing.T) {
+// On the fake clock, the task cannot retry first.
+func TestEndKeepsTheSavedPosition(t *testing.T) { synctest.Test(t, testEndKeepsTheSavedPosition) }
+
+func testEndKeepsTheSavedPosition(t *testing.T) {
 	c := newCluster(map[string]int{"source": 1, "derived": 1})
 	m, _ := manage(t, c)
 	source := c.at("source", 0)

@@ -64,14 +64,13 @@ func (p *fakePartition) Bounds() partition.Bounds {
 
 func (p *fakePartition) FetchDurable(dst []byte, offset int64, maxBytes int) (partition.Fetched, error) {
 	p.mu.Lock()
-	hold := p.hold
-	p.mu.Unlock()
-	if hold != nil {
+	defer p.mu.Unlock()
+	if hold := p.hold; hold != nil {
+		p.mu.Unlock()
 		p.held <- struct{}{}
 		<-hold
+		p.mu.Lock()
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
 	f := partition.Fetched{Batches: dst, Next: offset, Bounds: partition.Bounds{LogStart: p.logStart, HighWatermark: p.next}}
 	if offset < p.logStart {
 		return f, errcode.New(errcode.OffsetOutOfRange, "%d is before %d", offset, p.logStart)

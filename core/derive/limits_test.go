@@ -53,7 +53,7 @@ func TestCompressedRecordsAreDerived(t *testing.T) {
 	spec := c.spec(1, metadata.StartEarliest, commands)
 	for next := int64(0); next < large+1; {
 		m.Reconcile(t.Context(), []Spec{spec})
-		for before := next; next == before; {
+		for before := next; next <= before; {
 			if p, _ := m.Progress(7); len(p) == 1 {
 				next = p[0].NextOffset
 			}

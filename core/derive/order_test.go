@@ -58,6 +58,7 @@ func TestOlderRowDoesNotFollowANewerOne(t *testing.T) {
 			want = append(want, value)
 		}
 		want = append(want, marker)
+		f.awaitCaughtUp("latest") // the head; it writes the row and the marker one after the other
 		f.await("the row is processed", func() bool {
 			tail := f.image.Load().Derivation("latest").Shuffle.ID
 			pending, err := f.manager.Progress(tail)

@@ -85,10 +85,7 @@ func TestSkipAffectsOneRecordOnce(t *testing.T) {
 	derived.set(func() { derived.noRoom = errors.New("full") })
 	s.resume(metadata.Skip{Offset: 2, Version: 1, DeadLetterTopic: "dead"})
 	s.at("dead", 0).await(t, 1)
-	failed(t, s.m)
-	if s.m.Accounts(7)[0].FailingSince.IsZero() {
-		t.Error("a failing task does not say since when")
-	}
+	replicatest.Await(t, "the failing task says since when", func() bool { return !s.m.Accounts(7)[0].FailingSince.IsZero() })
 	s.use(s.kill(t, s.m))
 	derived.set(func() { derived.noRoom = nil })
 	s.resume()

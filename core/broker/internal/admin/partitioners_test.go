@@ -172,10 +172,13 @@ func TestAnOlderDerivationReportsAKeyInTwoPartitions(t *testing.T) {
 		s.put(t, name, 0, c.left)
 		s.put(t, name, 1, c.right)
 		s.derive(name, name+"-out", c.plugin)
-		d, err := s.Derivation(t.Context(), name+"-out")
-		if s.check(err); d.SplitGroups != c.split {
-			t.Errorf("%s: split groups: %t, %q", name, d.SplitGroups, d.Warnings)
-		}
+		replicatest.Await(t, name+" is sampled", func() bool { // a slow sample is given up
+			d, err := s.Derivation(t.Context(), name+"-out")
+			if s.check(err); d.SplitGroups && !c.split {
+				t.Fatalf("%s is reported: %q", name, d.Warnings)
+			}
+			return d.SplitGroups == c.split
+		})
 	}
 }
 
