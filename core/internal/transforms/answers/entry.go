@@ -88,11 +88,15 @@ func (f *fields) field() (content []byte) {
 	return content
 }
 
-// answer reads the next answer, and its question into the memory of q.
-func (f *fields) answer(q question) (question, answer) {
-	k, stage := kind(f.number(uint64(kindFailed))), int(f.number(math.MaxInt32))
-	table, key, value := f.field(), f.field(), f.field()
-	return q.set(stage, string(table), key), answer{k, value}
+// answers reads the rest as answers. A question is valid during its visit.
+func (f *fields) answers(visit func(question, answer)) {
+	var q question
+	for len(f.rest) > 0 {
+		k, stage := kind(f.number(uint64(kindFailed))), int(f.number(math.MaxInt32))
+		table, key, value := f.field(), f.field(), f.field()
+		q = q.set(stage, string(table), key)
+		visit(q, answer{k, value})
+	}
 }
 
 func decode(b []byte) (e Entry, _ error) {
@@ -101,10 +105,7 @@ func decode(b []byte) (e Entry, _ error) {
 		return e, fmt.Errorf("%w: version %d, this broker supports %d", ErrFormat, version, formatVersion)
 	}
 	e.Version, e.Begin, e.End = f.number(math.MaxUint64), int64(f.number(math.MaxInt64)), int64(f.number(math.MaxInt64))
-	for q, a := question(nil), (answer{}); len(f.rest) > 0; {
-		q, a = f.answer(q)
-		e.Answers.add(q, a)
-	}
+	f.answers(e.Answers.add)
 	return e, f.err
 }
 

@@ -68,10 +68,7 @@ func (q question) hash() uint32 { return uint32(maphash.Bytes(seed, q)) }
 
 func newIndex(s Set) (x index) {
 	f := fields{rest: s.stored}
-	for q, a := question(nil), (answer{}); len(f.rest) > 0; {
-		q, a = f.answer(q)
-		x.put(q, q.hash(), a)
-	}
+	f.answers(func(q question, a answer) { x.put(q, q.hash(), a) })
 	return x
 }
 
