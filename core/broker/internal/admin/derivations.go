@@ -248,9 +248,10 @@ func (svc *Derivations) describeDerivation(ctx context.Context, m *metadata.Deri
 		info.PausedRecord = &api.RecordPosition{Partition: pause.Partition, Offset: pause.Offset}
 	}
 	var stages shape.StageReport
-	info.Progress = svc.describeStep(ctx, m.ID, &stages)
+	info.Progress, _ = svc.describeStep(ctx, m.ID, &stages)
 	if s := m.Shuffle; s != nil && image.Topic(s.Topic()) != nil {
-		addTail(&info, s, image.Topic(s.Topic()).Partitions, svc.describeStep(ctx, s.ID, &stages))
+		tail, led := svc.describeStep(ctx, s.ID, &stages)
+		addTail(&info, s, image.Topic(s.Topic()).Partitions, led, tail)
 	}
 	info.Failures, info.Stats = stages.Failures, stages.Stats
 	if text, certain := svc.Topics.groupings(image).warning(ctx, image.Derivation(m.Name)); text != "" {
@@ -261,9 +262,10 @@ func (svc *Derivations) describeDerivation(ctx context.Context, m *metadata.Deri
 	return info
 }
 
-// describeStep returns the progress of a derivation, or of one of its steps, and adds the report of its stages.
-func (svc *Derivations) describeStep(ctx context.Context, id uint64, stages *shape.StageReport) []api.DerivationProgress {
-	progress := []api.DerivationProgress{}
+// describeStep returns the progress of a derivation, or of one of its steps, and adds the report of its stages. led counts the
+// partitions whose leader has answered.
+func (svc *Derivations) describeStep(ctx context.Context, id uint64, stages *shape.StageReport) (progress []api.DerivationProgress, led int32) {
+	progress = []api.DerivationProgress{}
 	d, err := svc.derivedOf(ctx, id)
 	if err != nil {
 		progress = append(progress, api.DerivationProgress{Partition: -1, Error: err.Error()})
@@ -272,11 +274,14 @@ func (svc *Derivations) describeStep(ctx context.Context, id uint64, stages *sha
 	defer cancel()
 	svc.Manager.AddStreamTimes(ctx, id, d.progress)
 	for _, p := range d.progress {
+		if p.Led {
+			led++
+		}
 		progress = append(progress, api.DerivationProgress{
 			Partition: p.Partition, NextOffset: p.NextOffset, Lag: p.Lag, Error: p.Err,
 			StreamTimeMS: p.StreamTime, WaitingFor: p.WaitingFor,
 		})
 	}
 	stages.Add(d.stages)
-	return progress
+	return progress, led
 }

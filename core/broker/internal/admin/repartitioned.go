@@ -11,8 +11,8 @@ import (
 )
 
 // addTail merges the progress of a repartitioned derivation's tail into info, which has that of the head. The tail's must
-// be the more recent, so that no record is between the two unseen.
-func addTail(info *api.Derivation, s *metadata.Shuffle, partitions int32, tail []api.DerivationProgress) {
+// be the more recent, so that no record is between the two unseen. led of its partitions are reported by their leaders.
+func addTail(info *api.Derivation, s *metadata.Shuffle, partitions, led int32, tail []api.DerivationProgress) {
 	info.Repartition = &api.Repartition{Stage: s.Stage, By: s.By, Partitions: partitions}
 	byNumber := map[int32]api.DerivationProgress{}
 	for _, p := range tail {
@@ -38,6 +38,9 @@ func addTail(info *api.Derivation, s *metadata.Shuffle, partitions int32, tail [
 		if !known && p.Error == "" {
 			p.Error = "the stages after the repartitioning do not report their progress; retry in a moment"
 		}
+	}
+	if led < partitions { // the derivation is not known to have caught up
+		info.Repartition.Pending = max(info.Repartition.Pending, 1)
 	}
 	spread(info.Progress, info.Repartition.Pending)
 }
