@@ -98,15 +98,7 @@ func TestStoredRecordsAreNotExposed(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for _, topic := range []string{"in", "mid", "out", "events"} {
-				spec := api.TopicSpec{Name: topic, Partitions: 1}
-				if topic == "mid" {
-					spec.Config = map[string]string{"cleanup.policy": "compact"}
-				}
-				if _, err := b.CreateTopic(t.Context(), spec); err != nil {
-					t.Fatal(err)
-				}
-			}
+			createFlowTopics(t, b)
 			defer clearFlow(t, b, slices.Concat(c.old, c.now))
 			deploy(t, b, c.old...)
 			row := broker.InputRecord{Record: record.Record{Key: []byte("1"), Value: []byte(`{"id":1,"email":"ann@example.org"}`), Timestamp: 1}}
@@ -128,6 +120,18 @@ func TestStoredRecordsAreNotExposed(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+func createFlowTopics(t *testing.T, b *brokertest.Broker) {
+	for _, topic := range []string{"in", "mid", "out", "events"} {
+		spec := api.TopicSpec{Name: topic, Partitions: 1}
+		if topic == "mid" {
+			spec.Config = map[string]string{"cleanup.policy": "compact"}
+		}
+		if _, err := b.CreateTopic(t.Context(), spec); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 
