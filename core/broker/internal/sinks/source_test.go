@@ -112,8 +112,9 @@ func TestDeletedRecordsAreReported(t *testing.T) {
 	w := start(t)
 	w.produce("in", "before")
 	must(w.DeleteRecords(w.admin, "in", 0, 1))(t)
-	w.put(w.spec())
-	w.pause(true)
+	// A sink that is still stopping could store the loss, which the first resume would then dismiss.
+	_, _, err := w.connectors().Put(w.admin, api.KindSink, "s", must(json.Marshal(w.spec()))(t), broker.PutOptions{Paused: true})
+	w.check(err)
 	w.produce("in", "a", "b", "c")
 	must(w.DeleteRecords(w.admin, "in", 0, 3))(t)
 	for _, want := range []api.SinkCounts{{Skipped: 2, Lag: 1}, {Skipped: 2, Delivered: 1}} {
