@@ -41,6 +41,9 @@ func TestDerivationStaysPaused(t *testing.T) {
 	brokertest.Produce(t, b, "source", 0, "k1")
 	brokertest.CloseBroker(t, b)
 	b = brokertest.OpenWith(t, broker.Options{DataDir: dir})
+	if err := b.Parts.Derivations.AwaitBegun(t.Context(), "d"); err != nil { // the task has read its position
+		t.Fatal(err)
+	}
 	if d := alter(api.DerivationChange{Paused: &yes}); !d.Paused || len(d.Progress) != 1 || d.Progress[0].NextOffset != 1 || d.Progress[0].Lag != 1 {
 		t.Errorf("after a restart, paused: %+v", d)
 	}

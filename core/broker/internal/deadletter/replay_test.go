@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/plugins"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
@@ -215,6 +216,10 @@ func TestResumeAfterAllWritesAndInACanary(t *testing.T) {
 	_, _, err = s.b.PutDerivation(t.Context(), "d", api.DerivationSpec{Topic: "in", Output: "out", Stages: []api.Stage{{Module: "byte9"}}}, nil)
 	s.must(err)
 	brokertest.Put(t, s.b, "in", 0, value)
+	replicatest.Await(t, "the record is derived", func() bool { // its position follows the dead letter
+		d, err := s.b.Derivation(t.Context(), "d")
+		return err == nil && len(d.Progress) == 1 && d.Progress[0].NextOffset == 1
+	})
 	brokertest.Await(t, s.b, "dead", 0, "ere-12")
 	canary := api.PipelineSpec{Stages: stages("0 1 2"), Candidate: &api.CandidateSpec{Stages: stages("0 9 2"), Partitions: []int32{0}}}
 	_, _, err = s.b.SetPipeline(t.Context(), "out", canary, nil)

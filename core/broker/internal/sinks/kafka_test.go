@@ -56,7 +56,7 @@ func TestKafkaKeepsRecords(t *testing.T) {
 	cluster, spec := w.remote()
 	records := awkward()
 	for i := range records {
-		records[i].Timestamp -= int64(i) * 1000
+		records[i].Timestamp = records[0].Timestamp - int64(i)*1000
 	}
 	w.write("in", records)
 	w.put(spec)
