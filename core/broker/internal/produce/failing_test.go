@@ -90,7 +90,17 @@ func TestRequestsDoNotPileUpBehindAFailingModule(t *testing.T) {
 		_, err := b.ProduceBatches(t.Context(), "orders", 0, recordtest.Batch(t, trapping...))
 		return err
 	}
-	read := func() error { _, err := fetchAll(t, b, "seen", 0); return err }
+	read := func() error { // the memory for responses can refuse some of the 40 too
+		resp, err := b.Fetch(t.Context(), broker.FetchRequest{Partitions: []broker.FetchPartition{{Topic: "seen"}}})
+		if err != nil {
+			return err
+		}
+		defer resp.Release()
+		if refusal := resp.Partitions[0].Err; refusal != nil {
+			return refusal
+		}
+		return nil
+	}
 	tab := b.Parts.Catalog.Table()
 	for _, c := range []struct {
 		request  func() error
