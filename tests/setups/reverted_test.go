@@ -36,7 +36,7 @@ type reversion struct {
 var reversions = table[reversion]{
 	// A backlog for the rekey stage of "windows", whose source has several partitions. Late records count as rejected.
 	"watermarks": {seed: 132, check: checkAccount, change: harness.Change{
-		File: "core/derive/tick.go", Old: "return !t.plan.Held && t.stateful()", New: "return !REVERTED && !t.plan.Held && t.stateful()",
+		File: "core/derive/tick.go", Old: "if t.plan.Held || !t.stateful()", New: "if REVERTED || t.plan.Held || !t.stateful()",
 	}},
 	// A split in a pipeline, and a Kafka producer.
 	"order of added records": {seed: 382, check: checkOrder, change: harness.Change{
