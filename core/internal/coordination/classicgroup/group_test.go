@@ -31,7 +31,7 @@ func (c *client) join() *Join {
 }
 
 type world struct {
-	*rapid.T
+	rapid.TB
 	random      *rand.Rand // uniform: rapid prefers small values, with which few rebalances would complete
 	group       Group
 	clients     []*client
@@ -173,12 +173,13 @@ func (w *world) act() {
 }
 
 // settle ends the sessions of dead clients and requires that the others become stable without any timeout.
+// A client whose protocols are refused sends no heartbeats, so its session ends too.
 func (w *world) settle() {
 	for range 12 * (len(w.clients) + 1) {
 		alive := map[string]bool{}
 		for _, c := range w.clients {
 			w.advance(c)
-			alive[c.Member] = c.step != "fenced"
+			alive[c.Member] = c.step != "fenced" && (c.step != "join" || w.group.Accepts(c.join()) == nil)
 		}
 		for id := range w.group.Members.All() {
 			if !alive[id] {
@@ -194,21 +195,23 @@ func (w *world) settle() {
 	}
 }
 
-func TestRandomHistoriesAreSafeAndSettle(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		w := &world{T: t, generations: map[int32]Head{}}
-		w.random = rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
-		for range 1000 {
-			before, members := w.group, maps.Collect(w.group.Members.All())
-			w.act()
-			w.checkGroup(before)
-			if !maps.Equal(members, maps.Collect(before.Members.All())) {
-				t.Fatal("a snapshot has changed")
-			}
+func checkHistory(t rapid.TB, seed uint64) {
+	w := &world{TB: t, generations: map[int32]Head{}, random: rand.New(rand.NewPCG(seed, 0))}
+	for range 1000 {
+		before, members := w.group, maps.Collect(w.group.Members.All())
+		w.act()
+		w.checkGroup(before)
+		if !maps.Equal(members, maps.Collect(before.Members.All())) {
+			t.Fatal("a snapshot has changed")
 		}
-		w.clients = slices.DeleteFunc(w.clients, func(c *client) bool { return !slices.Contains(c.protocols, "a") })
-		w.settle()
-	})
+	}
+	w.clients = slices.DeleteFunc(w.clients, func(c *client) bool { return !slices.Contains(c.protocols, "a") })
+	w.settle()
+}
+
+func TestRandomHistoriesAreSafeAndSettle(t *testing.T) {
+	checkHistory(t, 0x375492) // two members change their protocol at once, so each is refused because of the other
+	rapid.Check(t, func(t *rapid.T) { checkHistory(t, rapid.Uint64().Draw(t, "seed")) })
 }
 
 func TestMostMembersDecideTheProtocol(t *testing.T) {
