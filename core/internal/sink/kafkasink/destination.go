@@ -61,11 +61,11 @@ func (d *Destination) producer() (*producer, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.current == nil {
-		client, err := kgo.NewClient(d.clientOptions...)
+		p, err := newProducer(d.clientOptions)
 		if err != nil {
 			return nil, err
 		}
-		d.current = &producer{Client: client}
+		d.current = p
 	}
 	return d.current, nil
 }
