@@ -52,7 +52,8 @@ func (u *sequencedUnit) giveUp(ctx context.Context, plan transform.Plan, routed 
 }
 
 // restartWebhook lets a webhook pass the current pipeline, because its sender can neither choose a new id nor send a part. A topic
-// or partition that already has the records of the old plan gets no more, unless the new plan may have others for it.
+// or partition that already has the records of the old plan gets no more. If that cannot rule out a repetition, the webhook is
+// refused and keeps the old plan.
 //
 // It stores the position of the new plan before that plan is fixed, so every later attempt skips it too.
 func (u *sequencedUnit) restartWebhook(ctx context.Context, old transform.Plan, routed []transform.Output) error {
@@ -68,10 +69,10 @@ func (u *sequencedUnit) restartWebhook(ctx context.Context, old transform.Plan, 
 		return u.abandon(ctx, old, partition.ErrOtherPlan)
 	}
 	earlier := earlierRoutes{u.position(old.Routing), routed, u.keepsRecordsWhole(ctx, old.Version)}
-	for _, topic := range u.existingTopics(old) {
-		if err := u.skipStored(ctx, &a, topic, earlier); err != nil {
-			return errcode.New(errcode.RequestTimedOut, "the webhook was routed in part; retry it: %w", err)
-		}
+	if err := u.skipStored(ctx, &a, old, earlier); errcode.Is(err, errcode.RoutingChanged) {
+		return err
+	} else if err != nil {
+		return errcode.New(errcode.RequestTimedOut, "the webhook was routed in part; retry it: %w", err)
 	}
 	if err := u.fixPlan(ctx, &a); err != nil {
 		return err
@@ -98,31 +99,39 @@ type earlierRoutes struct {
 	whole    bool // see keepsRecordsWhole
 }
 
-// skipStored marks the records of a as written to a topic, as far as an earlier plan has stored them: in the whole topic, or else
-// in each partition that has exactly those records.
-func (u *sequencedUnit) skipStored(ctx context.Context, a *sequencedAttempt, topic transform.Topic, earlier earlierRoutes) error {
-	stored, wanted := routedTo(topic, earlier.outputs), routedTo(topic, a.Routed)
-	if wanted.records == 0 || stored.records == 0 {
-		return nil
+// remedy says how to complete a webhook that the current plan cannot take over.
+func (e earlierRoutes) remedy() string {
+	if e.outputs == nil {
+		return "that version can no longer run, so write the missing records with 'wasmill produce', and do not redeliver the webhook"
 	}
-	holders, number := map[int32]bool{}, int32(0)
-	for at, err := range u.claimAll(ctx, topic, earlier.position.Origin) {
-		if err != nil {
-			return err
-		}
-		if at.Origin != "" && earlier.position.Reached(at) {
-			holders[number] = true
-		}
-		number++
-	}
-	all := len(holders) >= stored.partitions && stored.records >= wanted.records && (earlier.whole || bytes.Equal(stored.payload, wanted.payload))
-	for _, d := range a.deliveries {
-		same := func(o transform.Output) bool {
-			return o.Number == d.Number && bytes.Equal(routedTo(topic, []transform.Output{o}).payload, routedTo(topic, []transform.Output{d.Output}).payload)
-		}
-		if d.Topic.ID != topic.ID || !all && (!holders[d.Number] || !slices.ContainsFunc(earlier.outputs, same)) {
+	return "restore that pipeline and redeliver the webhook"
+}
+
+// skipStored marks the records of a as written, as far as an old plan has stored them.
+func (u *sequencedUnit) skipStored(ctx context.Context, a *sequencedAttempt, old transform.Plan, earlier earlierRoutes) error {
+	var skipped []delivery
+	for _, topic := range u.existingTopics(old) {
+		if routedTo(topic, a.Routed).records == 0 {
 			continue
 		}
+		holders, number := map[int32]bool{}, int32(0)
+		for at, err := range u.claimAll(ctx, topic, earlier.position.Origin) {
+			if err != nil {
+				return err
+			}
+			if at.Origin != "" && earlier.position.Reached(at) {
+				holders[number] = true
+			}
+			number++
+		}
+		stored, exact := earlier.match(topic, holders, a)
+		if !exact {
+			return errcode.New(errcode.RoutingChanged, "version %d of the pipeline of %q stored a part of the webhook in topic %q, "+
+				"which the current version could repeat; %s", old.Version, u.topic.Name, topic.Name, earlier.remedy())
+		}
+		skipped = append(skipped, stored...)
+	}
+	for _, d := range skipped {
 		position := delivery{Output: d.Output, through: d.through}
 		position.Batches = nil
 		if _, err := u.inbound().deliver(ctx, u.sender(u.routedBy(a.routing)), &position); err != nil {
@@ -130,6 +139,23 @@ func (u *sequencedUnit) skipStored(ctx context.Context, a *sequencedAttempt, top
 		}
 	}
 	return nil
+}
+
+// match returns the deliveries of a that a topic already has: all of them, or else those of each partition that has exactly the
+// same records. holders are the partitions with earlier records. exact is false if some of these records have no match.
+func (e earlierRoutes) match(topic transform.Topic, holders map[int32]bool, a *sequencedAttempt) (stored []delivery, exact bool) {
+	had, wanted := routedTo(topic, e.outputs), routedTo(topic, a.Routed)
+	all := len(holders) >= had.partitions && had.records >= wanted.records && (e.whole || bytes.Equal(had.payload, wanted.payload))
+	payload := func(o transform.Output) []byte { return routedTo(topic, []transform.Output{o}).payload }
+	for _, d := range a.deliveries {
+		same := func(o transform.Output) bool {
+			return o.Number == d.Number && bytes.Equal(payload(o), payload(d.Output))
+		}
+		if d.Topic.ID == topic.ID && (all || holders[d.Number] && slices.ContainsFunc(e.outputs, same)) {
+			stored = append(stored, d)
+		}
+	}
+	return stored, all || len(stored) == len(holders)
 }
 
 // topicShare is what an attempt routes to one topic.
