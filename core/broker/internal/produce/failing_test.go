@@ -108,7 +108,11 @@ func TestRequestsDoNotPileUpBehindAFailingModule(t *testing.T) {
 	}{{write, tab.Topics.Get("orders").Write.Current()}, {read, tab.Views.Get("seen").Read}} {
 		var requests sync.WaitGroup
 		for range 40 {
-			requests.Go(func() { _ = c.request() }) // some are refused
+			requests.Go(func() {
+				if err := c.request(); err != nil && !errcode.Is(err, errcode.Overloaded) {
+					t.Error(err)
+				}
+			})
 		}
 		for c.pipeline.Busy() == nil {
 			select {
