@@ -122,7 +122,12 @@ func (c HaltDerivation) apply(next *Image, at time.Time) (Result, error) {
 		return Result{}, nil
 	}
 	d := *old
-	d.Paused, d.Halted, d.UpdatedAt = true, c.Reason, at
+	d.halt(at, c.Reason)
 	next.putDerivation(&d)
 	return Result{Changed: true, Derivation: &d}, nil
+}
+
+// halt pauses a derivation that is not shared yet.
+func (d *Derivation) halt(at time.Time, reason string) {
+	d.Paused, d.Halted, d.UpdatedAt = true, reason, at
 }

@@ -129,7 +129,7 @@ func (c NoteRoutes) apply(next *Image, at time.Time) (Result, error) {
 		return Result{}, nil
 	}
 	if d.Routed = routed; c.Halt != "" && d.Halted == "" {
-		d.Paused, d.Halted, d.UpdatedAt = true, c.Halt, at
+		d.halt(at, c.Halt)
 	}
 	next.putDerivation(&d)
 	return Result{Changed: true, Derivation: &d}, nil

@@ -109,11 +109,11 @@ func (c AlterTopic) grow(next *Image, t *Topic, at time.Time) error {
 	}
 	for _, old := range c.displaced(next) {
 		d := *old
-		if d.Paused, d.UpdatedAt = true, at; d.Strays != "" {
+		if d.Strays != "" {
 			d.Strays = StraysFound
 		}
-		d.Halted = fmt.Sprintf("paused: a link added partitions to topic %s, so keys move away from their state; "+
-			"replay the derivation to repartition it, or resume it to accept separate state for each partition", t.Name)
+		d.halt(at, fmt.Sprintf("paused: a link added partitions to topic %s, so keys move away from their state; "+
+			"replay the derivation to repartition it, or resume it to accept separate state for each partition", t.Name))
 		next.putDerivation(&d)
 	}
 	for _, name := range c.Followers {

@@ -29,9 +29,8 @@ func (c OrderRows) apply(next *Image, at time.Time) (Result, error) {
 	var err error
 	switch {
 	case g.Stateful && !s.canMoveState(old, g.By):
-		d.Paused, d.UpdatedAt = true, at
-		d.Halted = "paused: a change of the flow gives it rows with new keys for a compacted topic, and its state is partitioned " +
-			"otherwise; replay the derivation to put the rows in order, or resume it to accept that an older row can replace a newer one"
+		d.halt(at, "paused: a change of the flow gives it rows with new keys for a compacted topic, and its state is partitioned "+
+			"otherwise; replay the derivation to put the rows in order, or resume it to accept that an older row can replace a newer one")
 	case g.Stateful && old.Shuffle == nil:
 		err = s.convert(&d, g.shuffle(), at)
 	default:

@@ -75,9 +75,9 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 		d.KeySchema = c.KeySchema
 	case overtaken:
 		d.Shuffle = new(*d.Shuffle)
-		d.Shuffle.Overtakes, d.Paused, d.UpdatedAt = false, true, at
-		d.Halted = fmt.Sprintf("paused: %s is for a window that another partition had closed before the derivation was repartitioned; "+
-			"replay the derivation to count such records, or resume it to discard them as late", c.Overtaken)
+		d.Shuffle.Overtakes = false
+		d.halt(at, fmt.Sprintf("paused: %s is for a window that another partition had closed before the derivation was repartitioned; "+
+			"replay the derivation to count such records, or resume it to discard them as late", c.Overtaken))
 	case c.KeySchema != 0, c.Overtaken != "":
 		return Result{}, nil
 	case d.Strays == StraysNone && c.RuledOut != 0 && d.RuledOut|c.RuledOut != AllPartitioners:
@@ -89,9 +89,9 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 	case fed, c.Keyless && d.Shuffle == nil:
 		err = shuffles{next}.convert(&d, Shuffle{Stage: stage, By: GroupByPartition}, at)
 	case c.Found != "":
-		d.Strays, d.Paused, d.UpdatedAt = StraysFound, true, at
-		d.Halted = fmt.Sprintf("paused: %s, so its group can be in several partitions; replay the derivation to repartition it, "+
-			"or resume it to accept separate state for each partition", c.Found)
+		d.Strays = StraysFound
+		d.halt(at, fmt.Sprintf("paused: %s, so its group can be in several partitions; replay the derivation to repartition it, "+
+			"or resume it to accept separate state for each partition", c.Found))
 	default:
 		return Result{}, nil
 	}
