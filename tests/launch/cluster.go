@@ -5,17 +5,31 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"path/filepath"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
+// reservations keeps the sockets of LoopbackNetwork open.
+var reservations sync.Map
+
 // LoopbackNetwork returns the first three parts of a random loopback address. A server with a host of its own in that
-// network finds its ports free when it restarts.
-func LoopbackNetwork() string { return fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250)) }
+// network finds its ports free when it restarts. A UDP socket reserves the network until the process ends.
+func LoopbackNetwork() string {
+	for {
+		network := fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250))
+		socket, err := new(net.ListenConfig).ListenPacket(context.Background(), "udp", network+".1:8640")
+		if !errors.Is(err, syscall.EADDRINUSE) { // the server reports any other error
+			reservations.Store(network, socket)
+			return network
+		}
+	}
+}
 
 // Cluster is a set of brokers, indexed from 0. Set the fields and call Grow. It is not safe for concurrent use, except
 // for Address and DataDir.
