@@ -175,6 +175,9 @@ func TestSourceGrows(t *testing.T) {
 		c.at("source", number).produce(t, recordtest.Values("k before")...)
 	}
 	reconcile(1)
+	if err := m.AwaitBegun(t.Context(), 7); err != nil {
+		t.Fatal(err)
+	}
 	progress, err := m.Progress(7)
 	if err != nil || len(progress) != 2 || progress[0].NextOffset != 1 || progress[0].Err != "" || progress[1].Partition != 1 || progress[1].Err != "damaged" {
 		t.Errorf("%+v, %v", progress, err)

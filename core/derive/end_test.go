@@ -56,6 +56,20 @@ func testEndKeepsTheSavedPosition(t *testing.T) {
 	}
 }
 
+func TestLagIsNotUnderstatedBeforeTheSavedPositionIsRead(t *testing.T) {
+	c := newCluster(map[string]int{"source": 1, "derived": 1})
+	m, _ := manage(t, c)
+	source := c.at("source", 0)
+	source.produce(t, recordtest.Values("keep a", "keep b", "keep c")...)
+	source.set(func() {
+		source.positions[origin], source.fail = partition.OffsetPosition(origin, 1), errors.New("not the leader just now")
+	})
+	m.Reconcile(t.Context(), []Spec{c.spec(1, metadata.StartLatest, commands)})
+	if p, err := m.Progress(7); err != nil || p[0].Lag < 2 {
+		t.Errorf("%+v, %v", p, err)
+	}
+}
+
 // TestEndAtOnce ends derivations while they begin.
 func TestEndAtOnce(t *testing.T) {
 	for range 100 {

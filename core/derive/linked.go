@@ -4,7 +4,6 @@ import (
 	"context"
 	"iter"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -36,20 +35,6 @@ func (g graph) Origins(of streamtime.Upstream, timeout time.Duration) (map[int32
 	return origins, lanes == nil || len(lanes) > 0
 }
 
-// exportGraph answers links. It has the routes of write pipelines at any format version, because a broker that does not report
-// them holds only the windows of the link's target.
-type exportGraph struct{ graph }
-
-// Upstream implements streamtime.Graph.
-func (g exportGraph) Upstream(id uint64) (streamtime.Upstream, bool) {
-	image := g.options.Loader.Image()
-	u, exists := g.graph.Upstream(id)
-	if d := image.DerivationByID(id); d != nil && exists {
-		u.Feeders = feedersOf(image, d, true)
-	}
-	return u, exists
-}
-
 // exportTrackers has the trackers that answer the links of other clusters. The zero value is ready.
 type exportTrackers struct {
 	mu  sync.Mutex // guards all
@@ -66,7 +51,7 @@ type exportTracker struct {
 	usedAt time.Time
 }
 
-func (e *exportTrackers) get(g exportGraph, key exportKey) *streamtime.Tracker {
+func (e *exportTrackers) get(g graph, key exportKey) *streamtime.Tracker {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	t := e.all[key]
@@ -98,15 +83,14 @@ func (m *Manager) Fed(topic *metadata.Topic, replicas iter.Seq2[int32, *partitio
 
 // Lanes answers linkquery.Question.IdleTimeout for the partitions of a topic that this broker leads.
 func (m *Manager) Lanes(ctx context.Context, topic *metadata.Topic, led map[int32]*partition.Partition, timeout time.Duration) (lanes []linkquery.Lane) {
-	o, g := &m.options, exportGraph{graph{m}}
+	o, g := &m.options, graph{Manager: m, exported: true}
 	if topic.Link != nil {
 		return m.relayedLanes(topic, led, timeout)
 	}
-	declared := feedersOf(o.Loader.Image(), &metadata.Derivation{Topic: topic.Name}, true)
+	declared := g.feeders(o.Loader.Image(), &metadata.Derivation{Topic: topic.Name})
 	for number, p := range led {
 		known := p.Inflow()
 		in := o.inflowOf(topic, number, known, declared)
-		in.Feeders = slices.Concat(in.Feeders, declared)
 		l := linkquery.Lane{Partition: number}
 		l.Fed = (in.Fed || len(declared) > 0) && hasWatermarks(o.Loader.Image())
 		if l.Quiet = streamtime.Forever; l.Fed {

@@ -71,7 +71,7 @@ func (a *timeAdvance) step(ctx context.Context, tasks []*task) error {
 	if meta.IdleTimeoutMS >= 0 {
 		timeout = time.Nanosecond
 	}
-	tracker := streamtime.NewTracker(graph{a.manager}, meta.ID, timeout) // a new one has no old reports
+	tracker := streamtime.NewTracker(graph{Manager: a.manager}, meta.ID, timeout) // a new one has no old reports
 	idle, times := meta.IdleTimeoutMS > 0, map[*task]int64{}
 	err := a.each(ctx, tasks, func(ctx context.Context, t *task, stages []*state.Stage) error {
 		tick, err := a.tick(ctx, t, tracker, 0)

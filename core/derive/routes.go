@@ -8,6 +8,7 @@ import (
 	flowgraph "github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
 )
 
@@ -20,13 +21,12 @@ func (g graph) noteRoutes(ctx context.Context, t *task, outputs []transform.Outp
 		return nil
 	}
 	edges, note := flows.Of(image).From(flowgraph.Derivation.Named(d.Name)), metadata.NoteRoutes{ID: id}
-	gets := func(target transform.Topic) bool { // the plan also has the routes of earlier versions
-		return slices.ContainsFunc(outputs, func(o transform.Output) bool { return o.Topic.ID == target.ID && len(o.Batches) > 0 })
-	}
-	for _, target := range t.targets {
-		if target.Name != d.Output && !slices.Contains(d.Routed, target.Name) && gets(target) &&
-			!slices.ContainsFunc(edges, func(e flowgraph.Edge) bool { return e.To.Name == target.Name && !e.Possible }) {
-			note.Topics = append(note.Topics, target.Name)
+	var added []transform.Topic
+	for _, o := range outputs {
+		name := o.Topic.Name
+		if name != d.Output && len(o.Batches) > 0 && !slices.Contains(d.Routed, name) && !slices.Contains(note.Topics, name) &&
+			!slices.ContainsFunc(edges, func(e flowgraph.Edge) bool { return e.To.Name == name && !e.Possible }) {
+			added, note.Topics = append(added, o.Topic), append(note.Topics, name)
 		}
 	}
 	if len(note.Topics) == 0 || len(d.Routed) >= metadata.MaxRoutes {
@@ -39,7 +39,7 @@ func (g graph) noteRoutes(ctx context.Context, t *task, outputs []transform.Outp
 		<-ctx.Done()
 		return ctx.Err()
 	default:
-		note.Halt, err = g.checkForeseen(ctx, d, note.Topics)
+		note.Halt, err = g.checkForeseen(ctx, t, d, added)
 	}
 	if err == nil {
 		err = g.options.Flow.NoteRoutes(ctx, note)
@@ -60,19 +60,43 @@ func awaitPause(ctx context.Context, d *metadata.Derivation) error {
 }
 
 // checkForeseen returns the reason for a pause if the readers of a table have not waited for a new route.
-func (g graph) checkForeseen(ctx context.Context, d *metadata.Derivation, topics []string) (reason string, _ error) {
-	if !d.RoutesNoted || g.options.Flow.Unforeseen == nil { // an older derivation may have used the route for long
+func (g graph) checkForeseen(ctx context.Context, t *task, d *metadata.Derivation, topics []transform.Topic) (reason string, _ error) {
+	if g.options.Flow.Unforeseen == nil {
 		return "", nil
 	}
 	for _, topic := range topics {
-		table, err := g.options.Flow.Unforeseen(ctx, d.Name, topic)
+		table, err := g.options.Flow.Unforeseen(ctx, d.Name, topic.Name)
 		if err != nil {
 			return "", err
 		}
-		if table != "" {
-			return fmt.Sprintf("paused: a stage routes to topic %q, which is not in its routes, so the readers of table %q have not "+
-				"waited for these rows; they wait from now on: resume the derivation, and replay the joins that needed the rows", topic, table), nil
+		if table == "" {
+			continue
 		}
+		if !d.RoutesNoted { // it may have used the route before routes were noted
+			if used, err := g.hasWritten(ctx, t, topic); err != nil {
+				return "", err
+			} else if used {
+				continue
+			}
+		}
+		return fmt.Sprintf("paused: a stage routes to topic %q, which is not in its routes, so the readers of table %q have not "+
+			"waited for these rows; they wait from now on: resume the derivation, and replay the joins that needed the rows", topic.Name, table), nil
 	}
 	return "", nil
+}
+
+// hasWritten reports whether any task of t's derivation has written to a topic.
+func (g graph) hasWritten(ctx context.Context, t *task, topic transform.Topic) (bool, error) {
+	source := g.options.Loader.Image().Topic(t.meta.Topic)
+	for from := int32(0); source != nil && from < source.Partitions; from++ {
+		look := func(ctx context.Context, d Destination) (partition.Position, bool, error) {
+			return d.Position(ctx, originOf(t.meta.ID, from))
+		}
+		for number := range topic.Partitions {
+			if at, err := t.positionIn(ctx, topic, number, look); err != nil || at.Origin != "" {
+				return err == nil, err
+			}
+		}
+	}
+	return false, nil
 }

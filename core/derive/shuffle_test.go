@@ -227,7 +227,7 @@ func testWindowsAfterShuffle(t *testing.T, b *builtins) {
 	f.derive("firsts", "totals", off, perMinute)
 	f.awaitCaughtUp("firsts") // the head
 	image := f.image.Load()
-	if got := (graph{f.manager}).feeders(image, image.Derivation("totals")); !slices.Equal(got, []uint64{image.Derivation("firsts").Shuffle.ID}) {
+	if got := (graph{Manager: f.manager}).feeders(image, image.Derivation("totals")); !slices.Equal(got, []uint64{image.Derivation("firsts").Shuffle.ID}) {
 		t.Errorf("the windows wait for %v, not for the tail", got)
 	}
 	f.mu.Lock()

@@ -87,14 +87,15 @@ type task struct {
 	refused      bool // Options.Write has appended nothing of the last stretch
 }
 
-// settle decides where to begin without a saved position, unless that is at a time: see savedPosition.
-func (t *task) settle() {
+// settle decides where to begin without a saved position, unless that is at a time: see savedPosition. reached is the
+// offset of the task that it replaces, or 0.
+func (t *task) settle(reached int64) {
 	bounds := t.source.Bounds()
 	t.begin = min(max(bounds.LogStart, t.start.Offset), bounds.HighWatermark)
 	if t.start.Latest {
 		t.begin = bounds.HighWatermark
 	}
-	t.next.Store(t.begin)
+	t.next.Store(min(max(bounds.LogStart, reached), bounds.HighWatermark)) // not begin: a saved position may be far below it
 }
 
 func (t *task) progress() Progress {

@@ -51,10 +51,10 @@ func (t *task) stages() (stages []*state.Stage) {
 
 func hasTimer(s *state.Stage) bool { return s.NextTimer() != math.MaxInt64 }
 
-// writers is inflow with the derivations and pipelines that are configured to write to the source, which it also returns.
+// writers returns inflow, and the derivations and pipelines that are configured to write to the source.
 func (t *task) writers() (in streamtime.Inflow, declared []uint64) {
 	in, declared = t.inflow(), t.ticker.feeders(t.meta)
-	in.Fed, in.Feeders = in.Fed || len(declared) > 0, slices.Concat(in.Feeders, declared)
+	in.Fed = in.Fed || len(declared) > 0
 	return in, declared
 }
 

@@ -48,10 +48,15 @@ type remoteReporter interface {
 }
 
 // graph implements streamtime.Graph.
-type graph struct{ *Manager }
+type graph struct {
+	*Manager
+	// exported answers links. It adds the routes of write pipelines at any format version, because a broker that does not report
+	// them holds only the windows of the link's target.
+	exported bool
+}
 
 func (m *Manager) newTracker(d *metadata.Derivation) *streamtime.Tracker {
-	return streamtime.NewTracker(graph{m}, d.ID, idleTimeout(d))
+	return streamtime.NewTracker(graph{Manager: m}, d.ID, idleTimeout(d))
 }
 
 func idleTimeout(d *metadata.Derivation) time.Duration {
@@ -101,17 +106,14 @@ func (g graph) Reports(ctx context.Context, of streamtime.Upstream) map[int32]st
 }
 
 // feeders returns the derivations, steps and write pipelines that are known to write to the source of d.
-func (g graph) feeders(image *metadata.Image, d *metadata.Derivation) []uint64 {
-	return feedersOf(image, d, g.options.Flow != nil && image.AgreedVersion() >= metadata.FlowVersion)
-}
-
-func feedersOf(image *metadata.Image, d *metadata.Derivation, withPipelines bool) (ids []uint64) {
+func (g graph) feeders(image *metadata.Image, d *metadata.Derivation) (ids []uint64) {
 	if d.IsTail() {
 		return []uint64{d.Declared().ID}
 	}
 	if isLinked(image, d.Topic) {
 		return nil
 	}
+	withPipelines := g.exported || g.options.Flow != nil && image.AgreedVersion() >= metadata.FlowVersion
 	edges := flows.Of(image).Writers(d.Topic)
 	for i := 0; i < len(edges); i++ {
 		switch e := edges[i]; {
@@ -143,7 +145,7 @@ func feedersOf(image *metadata.Image, d *metadata.Derivation, withPipelines bool
 func (m *Manager) Positions(ctx context.Context, d *metadata.Derivation) map[int32]int64 {
 	positions := map[int32]int64{}
 	if source := m.options.Loader.Image().Topic(d.Topic); source != nil {
-		for number, r := range (graph{m}).Reports(ctx, streamtime.Upstream{ID: d.ID, Topic: d.Topic, Partitions: source.Partitions}) {
+		for number, r := range (graph{Manager: m}).Reports(ctx, streamtime.Upstream{ID: d.ID, Topic: d.Topic, Partitions: source.Partitions}) {
 			positions[number] = r.Next
 		}
 	}
@@ -186,11 +188,11 @@ func (m *Manager) pipelineReports(id metadata.TopicID) []streamtime.Report {
 // AddStreamTimes sets StreamTime and WaitingFor in the progress of a derivation, as the leader of each partition
 // reports them.
 func (m *Manager) AddStreamTimes(ctx context.Context, id uint64, progress []Progress) {
-	of, exists := graph{m}.Upstream(id)
+	of, exists := graph{Manager: m}.Upstream(id)
 	if !exists || len(m.Pipeline(id).StateNames()) == 0 || !hasWatermarks(m.options.Loader.Image()) {
 		return
 	}
-	reports := graph{m}.Reports(ctx, of)
+	reports := graph{Manager: m}.Reports(ctx, of)
 	for i := range progress {
 		r := reports[progress[i].Partition]
 		progress[i].StreamTime, progress[i].WaitingFor = r.StreamTime, r.WaitingFor

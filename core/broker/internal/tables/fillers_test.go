@@ -10,6 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/plugins"
 	"github.com/wasmill/wasmill/wasm/javascript"
@@ -265,6 +266,30 @@ func TestAnUnforeseenRouteToATablePausesItsDerivation(t *testing.T) {
 	brokertest.WantValues(t, rows, "0", "1", "2")
 	s.pause("late", false)
 	brokertest.WantValues(t, brokertest.ReadN(t, s.Broker, "derived", 0, 2), "1", "3")
+}
+
+func TestAnOlderDerivationPausesOnlyForARouteThatItHasNotUsed(t *testing.T) {
+	dir := t.TempDir()
+	s := start(t, broker.Options{DataDir: dir, HoldFormatVersion: metadata.FlowVersion - 1}, 2)
+	for _, name := range []string{"used", "unused", "rest", "derived"} {
+		brokertest.MakeTopic(t, s.Broker, name, 2)
+	}
+	byKey := s.script("by-key", `out.emit({topic: record.key, key: "a"});`)
+	s.derive("used", "rest", byKey)
+	s.derive("unused", "rest", byKey)
+	s.putAt("used", 1, 1, "rows", "1")
+	replicatest.Await(t, "the row is stored", func() bool { return len(brokertest.ReadAll(t, s.Broker, "rows", 2)) == 1 })
+	brokertest.CloseBroker(t, s.Broker)
+	s.Broker = brokertest.Start(t, broker.Options{DataDir: dir, TableCacheBytes: 32 << 20})
+	s.derive("probes", "derived", s.stage)
+	s.probe("a")
+	s.putAt("used", 0, 2, "rows", "2") // the route was used by the task of the other partition
+	replicatest.Await(t, "the second row is stored", func() bool { return len(brokertest.ReadAll(t, s.Broker, "rows", 2)) == 2 })
+	s.putAt("unused", 0, 3, "rows", "3")
+	replicatest.Await(t, "the router pauses", func() bool {
+		d, err := s.Derivation(t.Context(), "unused")
+		return err == nil && strings.Contains(d.PauseReason, `readers of table "rows" have not waited`)
+	})
 }
 
 func TestAnUpdateThatRemovesARouteDoesNotPause(t *testing.T) {

@@ -96,14 +96,15 @@ func NewTracker(graph Graph, self uint64, timeout time.Duration) *Tracker {
 func (t *Tracker) Idle(w Watermark) bool { return w.Quiet >= t.timeout }
 
 // Watermark returns the watermark of a source partition. Every record that it covers is in the partition when the call
-// returns. The reports that it is based on are not older than asOf. declared are those of in.Feeders that the metadata names.
+// returns. The reports that it is based on are not older than asOf. declared are the feeders that the metadata names.
 func (t *Tracker) Watermark(ctx context.Context, in Inflow, declared ...uint64) (w Watermark, asOf time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	asOf = time.Now()
 	maps.DeleteFunc(t.upstreams, func(_ uint64, u *tracked) bool { return asOf.Sub(u.ended) > forgetAfter })
-	w = t.merge(t.feedersLocked(ctx, in.Feeders, declared), producers(in, "the source"))
-	for _, id := range in.Feeders {
+	feeders := slices.Concat(in.Feeders, declared)
+	w = t.merge(t.feedersLocked(ctx, feeders, declared), producers(in, "the source"))
+	for _, id := range feeders {
 		if u := t.upstreams[id]; u != nil && u.began.Before(asOf) {
 			asOf = u.began
 		}
