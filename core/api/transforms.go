@@ -278,6 +278,9 @@ type Derivation struct {
 	PauseReason string `json:"pause_reason,omitempty"`
 	// The record of the source at which it has paused itself, if that can be skipped.
 	PausedRecord *RecordPosition `json:"paused_record,omitempty"`
+	// The record of the source that it last discarded, while its account has a problem. Absent after a restart or a
+	// change of leader.
+	DiscardedRecord *RecordPosition `json:"discarded_record,omitempty"`
 	// When the oldest error in progress began, if that is known.
 	FailingSince time.Time `json:"failing_since,omitzero"`
 	// As in DerivationSpec. Absent in a derivation that predates the setting.

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -21,8 +22,9 @@ type balance struct {
 	tally account.Tally
 	// The derivation's Version and Resumed when it last discarded a record. A resume ends the problem.
 	version, resumed uint64
-	// since is when that problem began. It is not stored.
-	since time.Time
+	// since is when that problem began, and record is the last one that it has affected. Neither is stored.
+	since  time.Time
+	record *api.RecordPosition
 	// parts is set only in a tail whose position is between two parts of a split record.
 	parts account.Partial
 	// keys has the flags of a keyHistory.
@@ -45,12 +47,15 @@ type book struct {
 }
 
 // add counts records that the task has finished with.
-func (b *book) add(t account.Tally, d *metadata.Derivation, lost bool) {
+func (b *book) add(t account.Tally, d *metadata.Derivation, lost loss) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if c := &b.current; lost && t.Discarded() > 0 {
+	if c := &b.current; lost.any && t.Discarded() > 0 {
 		c.since = c.tally.ProblemSince(c.since, c.open(d), t)
 		c.version, c.resumed = d.Version, uint64(d.Resumed)
+	}
+	if lost.any { // t may not count it, if another step has discarded another part of the record
+		b.current.record = lost.last
 	}
 	b.current.tally.Add(t)
 }
@@ -104,7 +109,7 @@ func (b *book) restore(stored string) (plan string, err error) {
 	defer b.mu.Unlock()
 	if found != nil {
 		if found.tally.Discarded() == b.saved.tally.Discarded() { // no other leader has discarded anything
-			found.since = b.saved.since
+			found.since, found.record = b.saved.since, b.saved.record
 		}
 		b.saved = *found
 	}
@@ -115,7 +120,9 @@ func (b *book) restore(stored string) (plan string, err error) {
 func (b *book) part(d *metadata.Derivation, now time.Time) account.Part {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.current.tally.Part(b.current.open(d), now).Since(b.current.since)
+	part := b.current.tally.Part(b.current.open(d), now).Since(b.current.since)
+	part.Record = b.current.record
+	return part
 }
 
 // splitAccount separates the account, which is nil if there is none, from the plan.

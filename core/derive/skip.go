@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
@@ -71,9 +72,24 @@ func (s skips) waiveRefused(result *pipeline.Result) {
 	}
 }
 
-// losesRecords reports whether a run has discarded any of the records [first, end) without a skip.
-func losesRecords(result *pipeline.Result, first, end int) bool {
-	return slices.ContainsFunc(result.Faults, func(f pipeline.Fault) bool {
-		return f.Discarded && !f.Waived && first <= f.Source && f.Source < end
-	})
+// loss describes discarded records that no user has skipped.
+type loss struct {
+	any  bool
+	last *api.RecordPosition // in the derivation's source; nil for a timer's output, and for missed records
+}
+
+// noteLoss finds the losses among the records [first, end) of a run. offsetOf returns a record's offset in the step's source.
+func (s *stretch) noteLoss(result *pipeline.Result, first, end int, offsetOf func(source int) int64) {
+	for _, f := range slices.Backward(result.Faults) {
+		if !f.Discarded || f.Waived || f.Source < first || f.Source >= end {
+			continue
+		}
+		s.loss = loss{any: true}
+		if origin, inTail := (tail{s}).envelope(f.Source); inTail && !f.Timer {
+			s.loss.last = &api.RecordPosition{Partition: origin.Partition, Offset: origin.Offset}
+		} else if !f.Timer {
+			s.loss.last = &api.RecordPosition{Partition: s.number, Offset: offsetOf(f.Source)}
+		}
+		return
+	}
 }

@@ -40,7 +40,7 @@ type stretch struct {
 	answers answers.Recorder // of lookup tables
 	keys    keyHistory       // of the partition, including the records that it has run
 
-	loses       bool // it has discarded a record that no user has skipped
+	loss        loss
 	substitutes bool // through is a later version than the plan's; see rederive
 
 	wrappedKey []byte             // in a head: memory for the key of the record at hand
@@ -152,7 +152,7 @@ func (s *stretch) complete(ctx context.Context, f partition.Fetched) (next int64
 		t.saveFinished(ctx)
 		return 0, err
 	}
-	t.count(s.tally, s.loses)
+	t.count(s.tally, s.loss)
 	t.book.setOpenParts(s.parts)
 	t.book.noteKeys(s.keys.before(next))
 	t.lane = s.reaches
@@ -321,7 +321,7 @@ func (s *stretch) take(x *transform.Transformer, base, behind int64) (next int64
 		return sort.Search(len(s.source), func(source int) bool { return offsetOf(source) >= offset })
 	}
 	first, end := indexOf(s.begin), indexOf(next)
-	s.loses = s.loses || losesRecords(&x.Result, first, end)
+	s.noteLoss(&x.Result, first, end, offsetOf)
 	if s.meta.Step != nil {
 		s.discards = account.Discards(&x.Result)
 	}

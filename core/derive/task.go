@@ -311,7 +311,7 @@ func (t *task) advance(ctx context.Context) (moved bool, err error) {
 			"state_affected", t.table != nil)
 		var missed account.Tally
 		missed.AddMissed(next, f.LogStart)
-		t.count(missed, true)
+		t.count(missed, loss{any: true})
 		t.next.Store(f.LogStart)
 		return true, nil
 	}
@@ -345,7 +345,7 @@ func (t *task) advance(ctx context.Context) (moved bool, err error) {
 
 // count adds records that the task has finished with to the stored account and to the broker's metrics. Discarded records are
 // a problem only if some are lost, rather than skipped by a user.
-func (t *task) count(finished account.Tally, lost bool) {
+func (t *task) count(finished account.Tally, lost loss) {
 	t.book.add(finished, t.meta, lost)
 	t.pipeline.Count(finished)
 }

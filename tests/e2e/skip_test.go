@@ -202,6 +202,31 @@ func TestProblemOfDiscardsKeepsItsBeginning(t *testing.T) {
 	}
 }
 
+// The first record fails before the repartitioning, and the second after it.
+func TestADerivationNamesTheRecordThatItHasDiscarded(t *testing.T) {
+	t.Parallel()
+	k := newCounter(t, harness.Options{})
+	must(k.c.AlterTopic(deadline(t), "visits", client.TopicChange{Partitions: 3}))(t)
+	k.put(client.Stage{Module: "filter", Config: json.RawMessage(`{"keep":"value.user == 'ann'"}`), OnError: client.OnErrorDrop},
+		client.Stage{Module: "aggregate", Config: json.RawMessage(`{"by":"value.user","fields":["n"]}`)})
+	discarded := func(count int64) (d *client.Derivation) {
+		replicatest.Await(t, "the record is counted", func() bool {
+			d = must(k.c.Derivation(deadline(t), "count"))(t)
+			return d.Account.Discarded.Records == count && time.Since(d.Account.Discarded.LastAt) > time.Millisecond
+		})
+		return d
+	}
+	for n, value := range []string{"broken", `{"user":"ann","n":"x"}`} {
+		want := client.RecordPosition{Partition: int32(n + 1), Offset: 1}
+		produce(t, k.c, "visits", want.Partition, `k={"user":"ann","n":1}`, "k="+value)
+		if got := discarded(int64(n + 1)).DiscardedRecord; got == nil || *got != want {
+			t.Errorf("%s: %+v, want %+v", value, got, want)
+		}
+	}
+	must(k.c.AlterDerivation(deadline(t), "count", client.DerivationChange{Paused: new(false)}))(t)
+	replicatest.Await(t, "the resume ends the problem", func() bool { return discarded(2).DiscardedRecord == nil })
+}
+
 func TestTopicAlterSetsDeadlines(t *testing.T) {
 	t.Parallel()
 	b := harness.Start(t, harness.Options{})

@@ -71,7 +71,7 @@ func (s *State) forgetFigures() {
 	for i := range s.Derivations {
 		d := &s.Derivations[i]
 		d.Stats, d.Account, d.PauseReason = nil, nil, "" // older releases report the reason only as the progress's error
-		d.PausedRecord = nil
+		d.PausedRecord, d.DiscardedRecord = nil, nil
 		for p := range d.Progress {
 			d.Progress[p].StreamTimeMS, d.Progress[p].WaitingFor = 0, ""
 		}

@@ -39,6 +39,8 @@ test("discarded records are a problem, and every list shows the account", async 
   ]);
   await expect(stat(page, "Health")).toHaveText("Degraded");
   await screenshot(page, "overview-problems");
+  await page.getByRole("link", { name: "Open the record" }).click();
+  await expect(dialog(page).getByRole("group", { name: "Value" })).toContainText('"total": -');
 
   await page.goto(broker.ui("/topics"));
   await expect(rows(page, "Views")).toContainText([/2 stored, 1 failed.*negative/s]);

@@ -90,6 +90,8 @@ test("a sink's lag and errors appear in the overview and the flow graph", async 
     await expect(page.getByRole("alert")).toContainText("503");
     await checkAccessibility(page);
     await screenshot(page, "connector-sink");
+    await rows(page, "Partitions").getByRole("link").click();
+    await expect(dialog(page).getByRole("group", { name: "Value" })).toContainText("1");
 
     await page.goto(broker.ui("/flow?topic=orders"));
     await expect(node(page, "Sink billing")).toContainText(/Failing.*lag 2/);

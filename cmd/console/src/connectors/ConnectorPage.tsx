@@ -91,7 +91,9 @@ function Details({ connector }: { connector: Connector }) {
         <Notice tone="warning">The figures omit the brokers that did not respond: {unreachable.join(", ")}.</Notice>
       )}
       {connector.kind === "link" && connector.status && <LinkDetails status={connector.status} />}
-      {connector.kind === "sink" && connector.status && <SinkDetails status={connector.status} />}
+      {connector.kind === "sink" && connector.status && (
+        <SinkDetails topic={connector.spec?.topic} status={connector.status} />
+      )}
       {connector.kind === "source" && connector.status && <SourceDetails status={connector.status} />}
       <Card title="Details">
         <Properties items={facts} />

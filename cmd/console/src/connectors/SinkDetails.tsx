@@ -1,4 +1,6 @@
+import { Link } from "wouter";
 import type { SinkPartition, SinkStatus } from "../api";
+import { recordHref } from "../topics/links";
 import { formatInt, LongText, Stat, Stats, Table, type Column } from "../ui";
 
 const counts = [
@@ -9,15 +11,26 @@ const counts = [
   ["skipped", "Skipped", "Deleted before delivery"],
 ] as const;
 
-const columns: Column<SinkPartition>[] = [
+/** A failing partition links to its first undelivered record. */
+function NextOffset({ topic, of }: { topic?: string; of: SinkPartition }) {
+  const { partition, next_offset: offset, error, lag } = of;
+  if (!topic || !error || offset < 0 || lag <= 0) return formatInt(offset);
+  return (
+    <Link href={recordHref(topic, { partition, offset })} title="Open the record">
+      {formatInt(offset)}
+    </Link>
+  );
+}
+
+const columnsOf = (topic?: string): Column<SinkPartition>[] => [
   { header: "Partition", cell: (p) => p.partition, sort: (p) => p.partition, width: "110px" },
-  { header: "Next offset", cell: (p) => formatInt(p.next_offset), numeric: true, width: "140px" },
+  { header: "Next offset", cell: (p) => <NextOffset topic={topic} of={p} />, numeric: true, width: "140px" },
   { header: "Lag", cell: (p) => formatInt(p.lag), sort: (p) => p.lag, numeric: true, width: "140px" },
   { header: "Delivered", cell: (p) => formatInt(p.delivered), numeric: true, width: "140px" },
   { header: "Error", cell: (p) => <LongText>{p.error}</LongText> },
 ];
 
-export function SinkDetails({ status }: { status: SinkStatus }) {
+export function SinkDetails({ topic, status }: { topic?: string; status: SinkStatus }) {
   return (
     <>
       <Stats>
@@ -26,7 +39,7 @@ export function SinkDetails({ status }: { status: SinkStatus }) {
         ))}
       </Stats>
       <h2>Partitions</h2>
-      <Table label="Partitions" rows={status.partitions ?? []} columns={columns} rowKey={(p) => p.partition} />
+      <Table label="Partitions" rows={status.partitions ?? []} columns={columnsOf(topic)} rowKey={(p) => p.partition} />
     </>
   );
 }

@@ -95,11 +95,8 @@ function Failures({ nodes, rates }: { nodes: FlowNode[]; rates: Map<string, numb
                   {message(node)}
                   <div className="small muted">
                     <When label="Since" time={node.problem?.since} />
-                    {node.derivation?.paused_record && (
-                      <Link
-                        className="flow-record"
-                        href={recordHref(node.derivation.topic, node.derivation.paused_record)}
-                      >
+                    {node.derivation && node.problem?.record && (
+                      <Link className="flow-record" href={recordHref(node.derivation.topic, node.problem.record)}>
                         Open the record
                       </Link>
                     )}

@@ -19,7 +19,7 @@ export interface NamedTransform {
 export function ProblemNotices({ kind, name, transform }: NamedTransform) {
   return problemsOf(transform).map((problem, n) => {
     const paused = problem.state === "Paused" && "progress" in transform ? transform : undefined;
-    const record = paused?.paused_record;
+    const { record } = problem;
     return (
       <Notice key={`${problem.state}/${n}`} tone="danger">
         <div className="row problem">

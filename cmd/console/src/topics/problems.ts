@@ -1,5 +1,5 @@
 // The problems of pipelines, views and derivations, by the rules of "wasmill status".
-import type { Account, Derivation, Pipeline, View } from "../api";
+import type { Account, Derivation, Pipeline, RecordPosition, View } from "../api";
 import type { TransformKind } from "./types";
 
 export interface Problem {
@@ -9,6 +9,8 @@ export interface Problem {
   since?: string;
   /** When it last affected a record. */
   last?: string;
+  /** The record that it last affected, if the brokers know. */
+  record?: RecordPosition;
 }
 
 /** The problem of an account, with the reason of the last discarded record. */
@@ -27,7 +29,12 @@ export function problemsOf(transform: Pipeline | View | Derivation): Problem[] {
   // Every partition of a paused derivation repeats the reason.
   const errors = new Set(derivation.progress?.map((p) => p.error).filter((text) => text !== derivation.pause_reason));
   const found: (Omit<Problem, "message"> & { message?: string })[] = [
-    { state: "Paused", message: derivation.pause_reason, since: derivation.updated_at },
+    {
+      state: "Paused",
+      message: derivation.pause_reason,
+      since: derivation.updated_at,
+      record: derivation.paused_record,
+    },
     error || !open
       ? { state: "Failing", message: error }
       : {
@@ -42,6 +49,7 @@ export function problemsOf(transform: Pipeline | View | Derivation): Problem[] {
       message: discardsOf(account),
       since: account?.problem_since,
       last: account?.discarded.last_at,
+      record: derivation.discarded_record,
     },
   ];
   return found.filter((problem): problem is Problem => Boolean(problem.message));

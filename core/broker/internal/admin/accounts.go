@@ -130,7 +130,7 @@ func (a *Accounts) fillDerivations(ctx context.Context, derivations []api.Deriva
 			all = slices.AppendSeq(all, maps.Values(parts))
 			partial = partial || len(parts) < int(image.Topic(step.Topic).Partitions)
 		}
-		derivations[i].Account = account.Sum(all)
+		derivations[i].Account, derivations[i].DiscardedRecord = account.Sum(all), account.DiscardedRecord(all)
 		derivations[i].Account.Partial = partial
 		for _, part := range all {
 			if oldest := &derivations[i].FailingSince; !part.FailingSince.IsZero() && (oldest.IsZero() || part.FailingSince.Before(*oldest)) {

@@ -44,7 +44,7 @@ func TestShapesAreWhole(t *testing.T) {
 		{Derivation(&metadata.Derivation{
 			ID: 1, Name: "d", Topic: "t", Output: "o", StartFrom: "latest", Version: 1, Paused: true, Stages: stages, UpdatedAt: at,
 			IdleTimeoutMS: 1, Halted: "it loops",
-		}), []string{"Progress", "Failures", "Stats", "Warnings", "Account", "Repartition", "SplitGroups", "PausedRecord", "FailingSince"}},
+		}), []string{"Progress", "Failures", "Stats", "Warnings", "Account", "Repartition", "SplitGroups", "PausedRecord", "DiscardedRecord", "FailingSince"}},
 		{Stages(stages)[0], nil},
 	} {
 		v := reflect.ValueOf(c.shape)

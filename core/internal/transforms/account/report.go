@@ -17,6 +17,8 @@ type Part struct {
 	Problem bool `json:"problem,omitempty"`
 	// FailingSince is when the task of a source partition began to fail; zero while it works.
 	FailingSince time.Time `json:"failing_since,omitzero"`
+	// Record is the last source record that the task has discarded without a skip, if that is known.
+	Record *api.RecordPosition `json:"record,omitempty"`
 }
 
 // Part returns the tally as a part. current says that its last discarded record is not acknowledged.
@@ -51,6 +53,17 @@ func PartOf(a *api.Account) Part {
 		return Part{Account: api.Account{Partial: true}}
 	}
 	return Part{Account: *a, Problem: a.Problem != ""}
+}
+
+// DiscardedRecord returns the Record of the part with the latest problem, or nil.
+func DiscardedRecord(parts []Part) (record *api.RecordPosition) {
+	var latest time.Time
+	for _, part := range parts {
+		if at := part.Account.Discarded.LastAt; part.Problem && at.After(latest) {
+			record, latest = part.Record, at
+		}
+	}
+	return record
 }
 
 // Sum adds parts up. The problem names no reason, because a reason can quote a record and needs a further permission.

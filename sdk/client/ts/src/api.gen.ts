@@ -812,6 +812,8 @@ export interface Derivation {
   pause_reason?: string;
   /** The record of the source at which it has paused itself, if that can be skipped. */
   paused_record?: RecordPosition;
+  /** The record of the source that it last discarded, while its account has a problem. Absent after a restart or a change of leader. */
+  discarded_record?: RecordPosition;
   /** When the oldest error in progress began, if that is known. */
   failing_since?: string;
   /** As in DerivationSpec. Absent in a derivation that predates the setting. */

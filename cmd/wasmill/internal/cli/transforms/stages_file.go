@@ -36,11 +36,12 @@ type stagesFile struct {
 	Warnings  json.RawMessage `json:"warnings"`
 	Account   json.RawMessage `json:"account"`
 
-	PauseReason  json.RawMessage `json:"pause_reason"`
-	PausedRecord json.RawMessage `json:"paused_record"`
-	FailingSince json.RawMessage `json:"failing_since"`
-	Repartition  json.RawMessage `json:"repartition"`
-	SplitGroups  json.RawMessage `json:"split_groups"`
+	PauseReason     json.RawMessage `json:"pause_reason"`
+	PausedRecord    json.RawMessage `json:"paused_record"`
+	DiscardedRecord json.RawMessage `json:"discarded_record"`
+	FailingSince    json.RawMessage `json:"failing_since"`
+	Repartition     json.RawMessage `json:"repartition"`
+	SplitGroups     json.RawMessage `json:"split_groups"`
 }
 
 // parsePipeline reads YAML or JSON: one document, without members that nobody knows.
