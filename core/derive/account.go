@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -24,7 +23,7 @@ type balance struct {
 	version, resumed uint64
 	// since is when that problem began, and record is the last one that it has affected. Neither is stored.
 	since  time.Time
-	record *api.RecordPosition
+	record *account.Position
 	// parts is set only in a tail whose position is between two parts of a split record.
 	parts account.Partial
 	// keys has the flags of a keyHistory.

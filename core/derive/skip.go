@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
@@ -75,7 +75,7 @@ func (s skips) waiveRefused(result *pipeline.Result) {
 // loss describes discarded records that no user has skipped.
 type loss struct {
 	any  bool
-	last *api.RecordPosition // in the derivation's source; nil for a timer's output, and for missed records
+	last *account.Position // in the derivation's source; nil for a timer's output, and for missed records
 }
 
 // noteLoss finds the losses among the records [first, end) of a run. offsetOf returns a record's offset in the step's source.
@@ -86,9 +86,9 @@ func (s *stretch) noteLoss(result *pipeline.Result, first, end int, offsetOf fun
 		}
 		s.loss = loss{any: true}
 		if origin, inTail := (tail{s}).envelope(f.Source); inTail && !f.Timer {
-			s.loss.last = &api.RecordPosition{Partition: origin.Partition, Offset: origin.Offset}
+			s.loss.last = &account.Position{Partition: origin.Partition, Offset: origin.Offset}
 		} else if !f.Timer {
-			s.loss.last = &api.RecordPosition{Partition: s.number, Offset: offsetOf(f.Source)}
+			s.loss.last = &account.Position{Partition: s.number, Offset: offsetOf(f.Source)}
 		}
 		return
 	}

@@ -18,8 +18,11 @@ type Part struct {
 	// FailingSince is when the task of a source partition began to fail; zero while it works.
 	FailingSince time.Time `json:"failing_since,omitzero"`
 	// Record is the last source record that the task has discarded without a skip, if that is known.
-	Record *api.RecordPosition `json:"record,omitempty"`
+	Record *Position `json:"record,omitempty"`
 }
+
+// Position names a record of a derivation's source.
+type Position api.RecordPosition
 
 // Part returns the tally as a part. current says that its last discarded record is not acknowledged.
 func (t Tally) Part(current bool, now time.Time) Part {
@@ -60,7 +63,7 @@ func DiscardedRecord(parts []Part) (record *api.RecordPosition) {
 	var latest time.Time
 	for _, part := range parts {
 		if at := part.Account.Discarded.LastAt; part.Problem && at.After(latest) {
-			record, latest = part.Record, at
+			record, latest = (*api.RecordPosition)(part.Record), at
 		}
 	}
 	return record
