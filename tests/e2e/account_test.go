@@ -78,7 +78,7 @@ func TestPauseKeepsStateAndRecords(t *testing.T) {
 	if d := k.expectAccount(1, "absorbed=1"); !strings.Contains(d.PauseReason, "offset 1") {
 		t.Fatalf("the reason of the pause is %q", d.PauseReason)
 	}
-	must(k.c.PutModule(deadline(t), "cast", must(plugins.Module("cast"))(t)))(t)
+	pushPlugins(t, k.c, "cast")
 	k.put(client.Stage{Module: "cast", Config: json.RawMessage(`{"fields":{"amount":"number"}}`)}, pausing)
 	k.amounts(100, "4")
 	k.expectAccount(4, "absorbed=4")
@@ -90,7 +90,7 @@ func TestPauseKeepsStateAndRecords(t *testing.T) {
 func TestAccountsOfAPipelineAndAView(t *testing.T) {
 	t.Parallel()
 	k := newCounter(t, harness.Options{})
-	must(k.c.PutModule(deadline(t), "validate", must(plugins.Module("validate"))(t)))(t)
+	pushPlugins(t, k.c, "validate")
 	// A view refuses the built-in split. With a custom section, it is the user's own module.
 	must(k.c.PutModule(deadline(t), "split", fmt.Appendf(nil, "%s\x00\x02\x01x", must(plugins.Module("split"))(t))))(t)
 	validate := client.Stage{Module: "validate", Config: json.RawMessage(`{"schema":{"properties":{"amount":{"type":"array"}}}}`)}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
-	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
 )
@@ -168,7 +167,7 @@ func TestAddedPartitionsKeepTotalsOrAreRefused(t *testing.T) {
 	t.Parallel()
 	k := newRegrouper(t, harness.Options{})
 	topic(t, k.c, "raw", 3)
-	must(k.c.PutModule(deadline(t), "rekey", must(plugins.Module("rekey"))(t)))(t)
+	pushPlugins(t, k.c, "rekey")
 	feed := func(stage client.Stage) {
 		must(k.c.PutDerivation(deadline(t), "feed", client.DerivationSpec{Topic: "raw", Output: "visits", Stages: []client.Stage{stage}}))(t)
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
-	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
 )
@@ -101,7 +100,7 @@ func TestSkipInARepartitionedDerivationOutlastsItsLeader(t *testing.T) {
 	brokers := startCluster(t, 3)
 	k := &counter{t, brokers[0], brokers[0].Client(t)}
 	pushCounters(t, k.c)
-	must(k.c.PutModule(deadline(t), "split", must(plugins.Module("split"))(t)))(t)
+	pushPlugins(t, k.c, "split")
 	for name, partitions := range map[string]int32{"visits": 3, "counts": 1, "letters": 1} {
 		harness.CreateTopic(t, k.c, client.TopicSpec{Name: name, Partitions: partitions, Replication: 3})
 	}
@@ -156,7 +155,7 @@ func TestSkipOfARecordThatTheRepartitioningRefuses(t *testing.T) {
 func TestSkipIsRefusedBelowItsFormatVersionAndForTimers(t *testing.T) {
 	t.Parallel()
 	k := newCounter(t, harness.Options{Args: []string{"--hold-format-version", "14"}})
-	must(k.c.PutModule(deadline(t), "validate", must(plugins.Module("validate"))(t)))(t)
+	pushPlugins(t, k.c, "validate")
 	k.amounts(0, "1", `"2"`)
 	k.amounts(100, "3")
 	k.put(pausing(sumStage), pausing(client.Stage{Module: "validate", Config: json.RawMessage(`{"schema":false}`)}))

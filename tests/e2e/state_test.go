@@ -33,11 +33,17 @@ type counter struct {
 	c *client.Client
 }
 
+// pushPlugins has no deadline of its own, because the time to compile a large plugin depends on the machine.
+func pushPlugins(t *testing.T, c *client.Client, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		must(c.PutModule(t.Context(), name, must(plugins.Module(name))(t)))(t)
+	}
+}
+
 func pushCounters(t *testing.T, c *client.Client) {
 	t.Helper()
-	for _, name := range []string{"aggregate", "filter", "unique"} {
-		must(c.PutModule(deadline(t), name, must(plugins.Module(name))(t)))(t)
-	}
+	pushPlugins(t, c, "aggregate", "filter", "unique")
 }
 
 func newCounter(t *testing.T, o harness.Options) *counter {
