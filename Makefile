@@ -11,8 +11,10 @@ TOOLS   := $(CURDIR)/.tools
 VERSION ?=
 
 # Tests compile packages as releases do, so all targets share one set of compiled packages.
+# Releases contain no DWARF data, and omitting it from the packages saves a seventh of the compile time.
+COMPILE_FLAGS := -trimpath -gcflags=all=-dwarf=false
 export CGO_ENABLED := 0
-export GOFLAGS     := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
+export GOFLAGS     := $(filter-out $(COMPILE_FLAGS),$(shell $(GO) env GOFLAGS)) $(COMPILE_FLAGS)
 # The race detector needs cgo. The tag keeps Pebble on the Go implementation of zstd that releases use.
 RACE_ENV := CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) -tags=pebblegozstd'
 

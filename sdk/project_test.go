@@ -17,7 +17,7 @@ import (
 // module proxy, runs its tests, and takes records through the guest.
 func TestGoProjectBuildsOffline(t *testing.T) {
 	t.Setenv("GOPROXY", "off")
-	t.Setenv("GOFLAGS", "-mod=mod -trimpath") // -trimpath shares compiled packages with the other tests
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -mod=mod") // the same flags share compiled packages with the other tests
 	t.Setenv("GOWORK", "off")
 	dir := newProject(t, "go")
 

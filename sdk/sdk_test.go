@@ -85,7 +85,7 @@ func TestTheGuidesExampleWorks(t *testing.T) {
 		t.Fatalf("%d Go examples in docs/plugins.md, want a transform and its test", len(blocks))
 	}
 	t.Setenv("GOPROXY", "off")
-	t.Setenv("GOFLAGS", "-mod=mod -trimpath") // -trimpath shares compiled packages with the other tests
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -mod=mod") // the same flags share compiled packages with the other tests
 	t.Setenv("GOWORK", "off")
 	dir := newProject(t, "go")
 	const sdkImport = "wasmill \"github.com/wasmill/wasmill/sdk/go\"\n"

@@ -55,7 +55,7 @@ create_repository() {
 isolate_go() {
     GOPROXY="file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)"
     export GOPROXY GOMODCACHE="$work/modules" GONOPROXY=$module GONOSUMDB=$module GOBIN="$work/bin" GOWORK=off
-    export GOFLAGS="-modcacherw -trimpath -buildvcs=false" CGO_ENABLED=0
+    export GOFLAGS="-modcacherw -trimpath -gcflags=all=-dwarf=false -buildvcs=false" CGO_ENABLED=0
 }
 
 start_broker() {

@@ -107,8 +107,8 @@ func (p platform) build(version string) (entry, error) {
 		binary.name += ".exe"
 	}
 	file := filepath.Join(dir, binary.name)
-	_, err = p.goCommand("build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w -X main.version="+version,
-		"-o", file, program)
+	_, err = p.goCommand("build", "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=false",
+		"-ldflags=-s -w -X main.version="+version, "-o", file, program)
 	if err != nil {
 		return entry{}, err
 	}
