@@ -37,6 +37,7 @@ var all = []Plugin{
 	{"split", "makes one record of each array element or line", `{"field":"lines"}`},
 	{"rekey", "sets the key from fields of the value", `{"fields":["user.id"]}`},
 	{"lookup", "joins or filters records by a compacted topic", `{"table":"customers","key":"value.customer_id","into":"customer"}`},
+	{"join", "pairs the records of two inputs within an interval (derivations only)", `{"type":"left","within":"30m"}`},
 	{"enrich", "adds a field or a header from a fixed table", `{"by":"value.land","table":{"fr":"Europe"},"field":"region"}`},
 	{"sample", "keeps a percentage of the records", `{"percent":10}`},
 	{"dedupe", "drops records with duplicate keys within a batch", `{"keep":"last"}`},

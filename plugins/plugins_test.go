@@ -87,7 +87,10 @@ func moduleOf(t testing.TB, name string) []byte {
 func start(t testing.TB, name, config string) (*conformance.Guest, error) {
 	t.Helper()
 	wasm := moduleOf(t, name)
-	if name == "unique" || name == "aggregate" {
+	if name == "join" { // the broker adds the inputs
+		config = strings.Replace(config, "{", `{"inputs":[{"topic":"a"},{"topic":"b"}],`, 1)
+	}
+	if name == "unique" || name == "aggregate" || name == "join" {
 		return conformance.LoadStateful(t, shared, wasm, config)
 	}
 	return conformance.LoadInto(t, shared, wasm, config)

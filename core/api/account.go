@@ -26,6 +26,8 @@ type Account struct {
 	ProblemSince time.Time `json:"problem_since,omitzero"`
 	// The counts are too low, because a broker or a partition did not report its part.
 	Partial bool `json:"partial,omitempty"`
+	// Present if a stage is the plugin join. The counts begin anew with the state of that stage.
+	Join *JoinCounts `json:"join,omitempty"`
 }
 
 // RecordOutcome counts the records with one outcome. The other fields describe the last such record; they are empty for

@@ -217,8 +217,10 @@ const IdleTimeoutOff = -1
 
 // DerivationSpec is the body of PUT /v1/derivations/{derivation}.
 type DerivationSpec struct {
-	Topic  string `json:"topic"`                    // The source topic.
-	Output string `json:"output" schema:"optional"` // The output topic for records that no action routes elsewhere.
+	Topic string `json:"topic" schema:"optional"` // The source topic. With inputs, it is absent or the first of them.
+	// 2 to 16 source topics, in place of topic. They cannot be changed, and need format version 16.
+	Inputs []DerivationInput `json:"inputs,omitempty"`
+	Output string            `json:"output" schema:"optional"` // The output topic for records that no action routes elsewhere.
 	// earliest (default), latest, an offset, or a time such as 2006-01-02T15:04:05Z. A new partition is always derived
 	// from its start.
 	StartFrom string  `json:"start_from,omitempty"`
@@ -239,28 +241,31 @@ type DerivationChange struct {
 
 // RecordPosition names a record of a derivation's source topic.
 type RecordPosition struct {
-	Partition int32 `json:"partition" schema:"min=0"`
-	Offset    int64 `json:"offset" schema:"min=0"`
+	Topic     string `json:"topic,omitempty"` // Present if the derivation has several inputs.
+	Partition int32  `json:"partition" schema:"min=0"`
+	Offset    int64  `json:"offset" schema:"min=0"`
 }
 
 // RecordSkip resumes a derivation, and applies on_error=drop or on_error=dead_letter to its paused_record in place of
 // on_error=pause. Any other record is refused. If no stage fails on the record any more, it is derived as usual. It
 // excludes the other fields of the change, and needs format version 15.
 type RecordSkip struct {
-	Partition int32 `json:"partition" schema:"min=0"`
-	Offset    int64 `json:"offset" schema:"min=0"`
+	Topic     string `json:"topic,omitempty"` // As in paused_record.
+	Partition int32  `json:"partition" schema:"min=0"`
+	Offset    int64  `json:"offset" schema:"min=0"`
 	// Without it, the record is discarded. It needs write on this topic, and read on the source and the stages' tables.
 	DeadLetterTopic string `json:"dead_letter_topic,omitempty"`
 }
 
 // Derivation continuously runs a topic's records through a pipeline into other topics.
 type Derivation struct {
-	ID        uint64 `json:"id"` // Never reused, unlike the name.
-	Name      string `json:"name"`
-	Topic     string `json:"topic"`
-	Output    string `json:"output"`
-	StartFrom string `json:"start_from"`
-	Version   uint64 `json:"version"`
+	ID        uint64            `json:"id"` // Never reused, unlike the name.
+	Name      string            `json:"name"`
+	Topic     string            `json:"topic"`            // The source, or the first of the inputs.
+	Inputs    []DerivationInput `json:"inputs,omitempty"` // Present if there are several sources.
+	Output    string            `json:"output"`
+	StartFrom string            `json:"start_from"`
+	Version   uint64            `json:"version"`
 	// Nothing is derived until it is resumed. Absent when it runs.
 	Paused    bool                 `json:"paused,omitempty"`
 	Stages    []Stage              `json:"stages" schema:"nullable"` // The stages in order.
@@ -295,7 +300,7 @@ type Derivation struct {
 type Repartition struct {
 	// The first stage after the repartitioning; the number of stages if there is none.
 	Stage int `json:"stage"`
-	// key, partition, value or a field. Absent if all records go to one partition.
+	// key, partition, inputs (the key of each), value or a field. Absent if all records go to one partition.
 	By         string `json:"by,omitempty"`
 	Partitions int32  `json:"partitions"` // Partitions of the state.
 	// Offsets of the internal topic that are not processed yet. The progress includes them.
@@ -304,9 +309,10 @@ type Repartition struct {
 
 // DerivationProgress is a derivation's progress in one source partition.
 type DerivationProgress struct {
-	Partition  int32  `json:"partition"`   // -1 for an error of the whole derivation.
-	NextOffset int64  `json:"next_offset"` // The next offset of the source.
-	Lag        int64  `json:"lag"`         // Records behind the source's high watermark.
+	Topic      string `json:"topic,omitempty"` // Present if the derivation has several inputs.
+	Partition  int32  `json:"partition"`       // -1 for an error of the whole derivation.
+	NextOffset int64  `json:"next_offset"`     // The next offset of the source.
+	Lag        int64  `json:"lag"`             // Records behind the source's high watermark.
 	Error      string `json:"error,omitempty"`
 	// The lowest stream time of the stateful stages, in Unix milliseconds. Absent if there is none yet.
 	StreamTimeMS int64 `json:"stream_time_ms,omitempty"`

@@ -154,7 +154,7 @@ func (d *drafter) derivation(ctx context.Context, c api.DeploymentChange) error 
 	if err != nil {
 		return err
 	}
-	ctx, keep := d.review(ctx, spec.Stages, spec.Topic, spec.Output)
+	ctx, keep := d.review(ctx, spec.Stages, append(spec.Sources(), spec.Output)...)
 	defer keep()
 	return d.addChecked(d.b.derivations.On(d.Image).DerivationCommand(ctx, c.Name, spec, c.Version))
 }

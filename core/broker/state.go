@@ -20,7 +20,7 @@ type State struct {
 func StateOf(b *Broker) *State { return b.state }
 
 // Read returns entries of a derivation's state as of the last checkpoints. State can hold source records and future
-// output, so it needs read on both topics, besides describe on the derivation.
+// output, so it needs read on the sources and the output, besides describe on the derivation.
 func (s *State) Read(ctx context.Context, name string, q api.StateQuery) (*api.DerivationState, error) {
 	if err := s.guard.Allow(ctx, auth.Describe, auth.Derivation.Named(name)); err != nil {
 		return nil, err
@@ -29,7 +29,7 @@ func (s *State) Read(ctx context.Context, name string, q api.StateQuery) (*api.D
 	if err != nil {
 		return nil, err
 	}
-	for _, topic := range []string{d.Topic, d.Output} {
+	for _, topic := range append(d.Sources(), d.Output) {
 		if err := s.guard.Allow(ctx, auth.Read, auth.Topic.Named(topic)); err != nil {
 			return nil, err
 		}

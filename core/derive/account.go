@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -39,6 +40,8 @@ func (b *balance) open(d *metadata.Derivation) bool {
 // book keeps the account of one source partition, across the tasks that derive from it on this broker.
 type book struct {
 	known atomic.Bool // a task has resumed since this broker last ceased to lead the partition
+	// join is stored in the state, and not with the account. It is nil unless the task joins.
+	join atomic.Pointer[api.JoinCounts]
 
 	mu      sync.Mutex // guards the fields below
 	current balance
@@ -49,12 +52,12 @@ type book struct {
 func (b *book) add(t account.Tally, d *metadata.Derivation, lost loss) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if c := &b.current; lost.any && t.Discarded() > 0 {
-		c.since = c.tally.ProblemSince(c.since, c.open(d), t)
-		c.version, c.resumed = d.Version, uint64(d.Resumed)
-	}
-	if lost.any { // t may not count it, if another step has discarded another part of the record
-		b.current.record = lost.last
+	if c := &b.current; lost.any {
+		c.record = lost.last
+		if t.Discarded() > 0 { // it is 0 if another step has discarded another part of the record
+			c.since = c.tally.ProblemSince(c.since, c.open(d), t)
+			c.version, c.resumed = d.Version, uint64(d.Resumed)
+		}
 	}
 	b.current.tally.Add(t)
 }
@@ -120,7 +123,7 @@ func (b *book) part(d *metadata.Derivation, now time.Time) account.Part {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	part := b.current.tally.Part(b.current.open(d), now).Since(b.current.since)
-	part.Record = b.current.record
+	part.Record, part.Account.Join = b.current.record, b.join.Load()
 	return part
 }
 

@@ -8,7 +8,8 @@ import (
 const (
 	// maxShuffleBytes is about how much a shuffle topic holds before its head waits. A backlog of the source, which may be
 	// in a tier store, would otherwise be copied to the local disks.
-	maxShuffleBytes = 256 << 20
+	maxShuffleBytes     = 256 << 20
+	pendingPerPartition = 2 * stretchBytes
 	// Each task of a head asks for the tail's progress after this share of the limit, and then until there is room.
 	checksPerLimit = 16
 	roomCheckEvery = 20 * time.Millisecond
@@ -18,6 +19,17 @@ const (
 type backpressure struct {
 	limit          int64 // maxShuffleBytes, except in tests
 	records, bytes int64 // written since there last was room
+}
+
+// newBackpressure lowers the limit for the windows of several inputs. Stream time advances at the end of the shuffle topic, so
+// their state has to hold all that is pending there.
+func newBackpressure(t *task, limit int64) backpressure {
+	if s := t.meta.Declared().Shuffle; s != nil && len(t.meta.Inputs) > 0 && t.pipeline.Partitioning().UsesTime {
+		if topic := t.Loader.Image().Topic(s.Topic()); topic != nil {
+			limit = min(limit, max(4, int64(topic.Partitions))*pendingPerPartition)
+		}
+	}
+	return backpressure{limit: limit}
 }
 
 func (b *backpressure) note(bytes int) { b.records, b.bytes = b.records+1, b.bytes+int64(bytes) }

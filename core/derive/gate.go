@@ -30,6 +30,8 @@ type gate struct {
 
 	crossed   int32     // the source's partition count after the last growth that every partition has reached
 	arrivedAt time.Time // at the next growth; zero if the task is not waiting there
+
+	alignment alignment
 }
 
 // admit returns the part of a fetch that the task may derive now. It returns false, after a bounded wait, if there is none.
@@ -60,6 +62,9 @@ func (g *gate) admit(ctx context.Context, t *task, f partition.Fetched) (_ parti
 	}
 	if open, err = t.backlog.admits(ctx, t, until); !open {
 		return f, false, err
+	}
+	if !g.alignment.admits(ctx, t, until) {
+		return f, false, nil
 	}
 	if !t.pipeline.ReadsTables() {
 		return f, true, nil

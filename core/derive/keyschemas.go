@@ -38,7 +38,7 @@ func (k keySchemas) unify(ctx context.Context, records []record.Record, base int
 		unified = slices.Clone(records)
 	}
 	placement := transform.Placement{Loader: k.Loader, Image: image, Graph: flows.Of(image)}
-	seen, changed, err := placement.UnifyKeys(ctx, d.Declared().Topic, d.KeySchema, unified)
+	seen, changed, err := placement.UnifyKeys(ctx, sourceOf(d, k.input()), d.KeySchema, unified)
 	switch {
 	case seen != 0:
 		return &metadata.NoteStrays{KeySchema: seen}, nil

@@ -132,9 +132,10 @@ func (s *stretch) observe(result *pipeline.Result, first, end int) {
 	if first < end && !s.ticks() {
 		s.reaches.lastRecord = time.Now()
 	}
-	times := streamtime.Times{Lane: s.reaches.Lane}
+	times := streamtime.Times{Lane: s.reaches.Lane, Bounded: s.through.Partitioning().Joins}
 	times.Observe(s.source, result, first, end, s.ticks())
 	s.reaches.Lane = times.Lane
+	s.reaches.Shifted = s.reaches.Shifted && !s.through.Partitioning().Forwards
 }
 
 // publish makes the lane and the stream time as of the task's position available to report.
@@ -146,7 +147,8 @@ func (t *task) publish() {
 		}
 		if at := stage.NextTimer(); at != math.MaxInt64 {
 			r.Timer = r.Timer.Earlier(streamtime.Timer{Pending: true, At: at})
-			r.Buffering, r.WaitingFor = r.Lane.Shifted || r.Lane.Output == streamtime.Unknown, t.ticker.waitingFor
+			r.Buffering = (r.Lane.Shifted || r.Lane.Output == streamtime.Unknown) && !t.pipeline.Partitioning().Forwards
+			r.WaitingFor = t.ticker.waitingFor
 		}
 	}
 	t.bulletin.mu.Lock()

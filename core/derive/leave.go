@@ -39,8 +39,8 @@ func (s *stretch) leave(l *pipeline.Leaving) error {
 }
 
 // outputPartition keeps records in the partition of their number when the output has as many as the
-// source, so that order per key survives; else the key decides, as it does for a record with a new key
-// and after rekey.
+// source, so that order per key survives; else the key decides, as it does for a record with a new key,
+// after rekey, and with several inputs.
 func (s *stretch) outputPartition(e pipeline.Emitted) int32 {
 	sources := s.plan.Sources
 	if by := s.through.Partitioning(); s.meta.IsTail() && !by.ByPartition && !by.ForeignKeys {
@@ -48,7 +48,7 @@ func (s *stretch) outputPartition(e pipeline.Emitted) int32 {
 	} else if s.meta.IsTail() {
 		sources = cmp.Or(by.Inherited, sources)
 	}
-	rekeyed := s.plan.ByKey || s.plan.Rekey && !e.Intact && !sameKey(e.Key, s.source[e.Source].Key)
+	rekeyed := s.plan.ByKey || len(s.meta.Inputs) > 0 || s.plan.Rekey && !e.Intact && !sameKey(e.Key, s.source[e.Source].Key)
 	if s.output.Partitions == sources && !rekeyed || e.Record.Key == nil {
 		return s.number % s.output.Partitions
 	}

@@ -101,8 +101,8 @@ func runAlike(a, b *metadata.Derivation) bool {
 func pipelineSpec(step *metadata.Derivation, version uint64) transform.Spec {
 	d := step.Declared()
 	spec := transform.Spec{
-		Name: d.Name, Version: version, Place: abi.PlaceDerivation, Topic: d.Topic, Output: d.Output, Stages: d.Stages,
-		Shuffle: d.Shuffle, Tail: step.IsTail(),
+		Name: d.Name, Version: version, Place: abi.PlaceDerivation, Topic: sourceOf(step, inputOf(step)), Output: d.Output,
+		Stages: d.Stages, Shuffle: d.Shuffle, Tail: step.IsTail(), Inputs: d.Inputs,
 	}
 	if r := d.RetiredVersion(version); r != nil {
 		spec.Stages, spec.Shuffle = r.Stages, r.Shuffle
@@ -199,7 +199,7 @@ func (m *Manager) newTask(d *derivation, at SourceAt, saved *versions) *task {
 	}
 	t.answerLog = answerLog{logs: m.options.AnswerLogs, meta: d.meta, number: at.Number, source: at.Source}
 	t.ticker = ticker{graph: graph{Manager: m}, tracker: d.tracker, advanced: time.Now()}
-	t.shuffle.task, t.strays.task, t.backpressure = t, t, backpressure{limit: m.shuffleBytes}
+	t.shuffle.task, t.strays.task, t.backpressure = t, t, newBackpressure(t, m.shuffleBytes)
 	if m.options.Guard != nil {
 		t.guard = m.options.Guard(d.meta)
 	}

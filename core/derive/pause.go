@@ -5,8 +5,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/internal/transforms/answers"
-	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
@@ -24,8 +25,9 @@ type pausedError struct {
 	message string
 	// needsTopic means that no other version can take over the record; see rederive.
 	needsTopic bool
-	// origin is the record's place in the derivation's source, if offset is in a shuffle topic.
-	origin *shuffle.Envelope
+	// origin is the record's place in the derivation's source. offset may be in a shuffle topic.
+	origin account.Position
+	limit  bool // see pipeline.Fault.Limit
 	// version, unless 0, is a replaced version that runs the record because it has repartitioned it.
 	version uint64
 }
@@ -36,14 +38,28 @@ func (e *pausedError) Error() string {
 	if e.rejects {
 		verb = "rejected"
 	}
-	offset := e.offset
-	if e.origin != nil {
-		offset = e.origin.Offset
-	}
 	if e.timer {
-		return fmt.Sprintf("%s %s a timer or its output at offset %d", e.stage, verb, offset)
+		return fmt.Sprintf("%s %s a timer or its output at offset %d", e.stage, verb, e.origin.Offset)
 	}
-	return fmt.Sprintf("%s %s the record at offset %d", e.stage, verb, offset)
+	return fmt.Sprintf("%s %s the record at offset %d", e.stage, verb, e.origin.Offset)
+}
+
+// pauseBefore returns the source offset of the first record at which a stage with on_error=pause stops, or else behind.
+func (s *stretch) pauseBefore(faults []pipeline.Fault, offsetOf func(source int) int64, behind int64) int64 {
+	for i := range faults {
+		f := &faults[i]
+		if at := offsetOf(f.Source); f.Paused && at >= s.begin && at < behind {
+			behind = at
+			s.paused = &pausedError{
+				offset: at, origin: s.positionOf(f.Source, at), stage: account.StageName(f), rejects: f.Outcome == pipeline.OutcomeRejected,
+				timer: f.Timer, limit: f.Limit, message: account.ClipTo(f.Message, maxPauseMessageBytes),
+			}
+			if e, ok := (tail{s}).envelope(f.Source); ok && e.Head != s.pipeline.Partitioning().Head {
+				s.paused.version = e.Head
+			}
+		}
+	}
+	return behind
 }
 
 // pauseFor pauses the derivation and waits until ctx ends if a retry of the next records would change nothing: a stage
@@ -51,14 +67,16 @@ func (e *pausedError) Error() string {
 // are neither written nor lost. A new version or a resume ends the pause.
 func (t *task) pauseFor(ctx context.Context, err error) bool {
 	paused, _ := errors.AsType[*pausedError](err)
-	number := t.number
-	if paused != nil && paused.origin != nil {
-		number = paused.origin.Partition
+	place := fmt.Sprintf("partition %d", t.number)
+	if paused != nil {
+		place = api.PartitionName(paused.origin.Topic, paused.origin.Partition)
 	}
-	text := fmt.Sprintf("paused: partition %d: %v", number, err)
+	text := fmt.Sprintf("paused: %s: %v", place, err)
 	if paused != nil && paused.version != 0 {
 		text += fmt.Sprintf(": %s; the record has passed the stages of version %d that precede the repartitioning: "+
 			"restore those stages while you correct this one, or replay the derivation", paused.message, paused.version)
+	} else if paused != nil && paused.limit {
+		text += ": " + paused.message
 	} else if paused != nil && paused.needsTopic {
 		text += ": " + paused.message + "; the record belongs to an interrupted write, which a new version cannot finish: " +
 			"create or correct its destination and resume the derivation, or replay the derivation"

@@ -22,9 +22,12 @@ func (g graph) noteRoutes(ctx context.Context, t *task, outputs []transform.Outp
 	}
 	edges, note := flows.Of(image).From(flowgraph.Derivation.Named(d.Name)), metadata.NoteRoutes{ID: id}
 	var added []transform.Topic
-	for _, o := range outputs {
+	for i, o := range outputs {
 		name := o.Topic.Name
-		if name != d.Output && len(o.Batches) > 0 && !slices.Contains(d.Routed, name) && !slices.Contains(note.Topics, name) &&
+		if name == d.Output || len(o.Batches) == 0 || i > 0 && outputs[i-1].Topic.Name == name && len(outputs[i-1].Batches) > 0 {
+			continue
+		}
+		if !slices.Contains(d.Routed, name) && !slices.Contains(note.Topics, name) &&
 			!slices.ContainsFunc(edges, func(e flowgraph.Edge) bool { return e.To.Name == name && !e.Possible }) {
 			added, note.Topics = append(added, o.Topic), append(note.Topics, name)
 		}

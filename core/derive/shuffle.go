@@ -82,7 +82,7 @@ func (h head) forward(parts []pipeline.Emitted, offset int64, before account.Par
 	}
 	for i, e := range parts {
 		envelope := shuffle.Envelope{
-			Head: h.through.Partitioning().Head, Partition: h.number, Offset: offset, Sources: h.plan.Sources,
+			Head: h.through.Partitioning().Head, Input: inputOf(h.meta), Partition: h.number, Offset: offset, Sources: h.plan.Sources,
 			Rekeyed: !e.Intact && !sameKey(e.Key, h.source[e.Source].Key),
 			Counted: e.Partition != parts[0].Partition, More: i < last[e.Partition], Before: before.Byte(),
 		}
@@ -125,6 +125,8 @@ func (t tail) unwrap(x *transform.Transformer, batch record.Batch) (ok bool, err
 		var e shuffle.Envelope
 		if e, records[i].Key, err = shuffle.Unwrap(records[i].Key); err != nil {
 			return false, err
+		} else if e.Input >= max(len(t.meta.Inputs), 1) {
+			return false, shuffle.ErrFormat
 		}
 		t.envelopes = append(t.envelopes, e)
 	}

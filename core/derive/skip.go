@@ -13,6 +13,7 @@ import (
 
 // Pause is the source record at which on_error=pause has stopped a derivation.
 type Pause struct {
+	Topic     string // only if the derivation has several inputs
 	Partition int32
 	Offset    int64
 	// InStage is false if the repartitioning has refused the record. No stage could then resume a dead letter.
@@ -21,7 +22,8 @@ type Pause struct {
 
 // pausePrefix matches how pauseFor begins a reason. That is a stored format, the same since format version 10: the metadata
 // has nothing else on a pause, so that a bad record never raises the version. No text of a module precedes its end.
-var pausePrefix = regexp.MustCompile(`^paused: partition (\d+): stage \d+ \((\S+) (?:failed on|rejected) the record at offset (\d+): `)
+var pausePrefix = regexp.MustCompile(
+	`^paused: partition (\d+)(?: of ([\w.-]+))?: stage \d+ \((\S+) (?:failed on|rejected) the record at offset (\d+): `)
 
 // PauseOf returns false unless a derivation has paused itself at a record.
 func PauseOf(d *metadata.Derivation) (Pause, bool) {
@@ -33,8 +35,9 @@ func PauseOf(d *metadata.Derivation) (Pause, bool) {
 	if err != nil {
 		return Pause{}, false
 	}
-	offset, err := strconv.ParseInt(match[3], 10, 64)
-	return Pause{Partition: int32(partition), Offset: offset, InStage: !strings.HasPrefix(match[2], "repartitioning)")}, err == nil
+	offset, err := strconv.ParseInt(match[4], 10, 64)
+	inStage := !strings.HasPrefix(match[3], "repartitioning)")
+	return Pause{Topic: match[2], Partition: int32(partition), Offset: offset, InStage: inStage}, err == nil
 }
 
 // skips applies the metadata.Skip values of a derivation to the batch at hand. They name records of the declared source, so one
@@ -46,14 +49,12 @@ type skips struct {
 
 // waive implements pipeline.Input.Waive.
 func (s skips) waive(source int) (deadLetterTopic string, waived bool) {
-	partition, offset := s.number, s.base+int64(s.source[source].OffsetDelta)
-	if origin, ok := (tail{s.stretch}).envelope(source); ok {
-		partition, offset = origin.Partition, origin.Offset
-	} else if s.meta.IsTail() {
+	if s.meta.IsTail() && len(s.envelopes) == 0 { // a tick
 		return "", false
 	}
+	p := s.positionOf(source, s.base+int64(s.source[source].OffsetDelta))
 	at := slices.IndexFunc(s.meta.Skips, func(k metadata.Skip) bool {
-		return k.Partition == partition && k.Offset == offset && s.through.Version() <= k.Version
+		return k.Names(p.Topic, p.Partition, p.Offset) && s.through.Version() <= k.Version
 	})
 	if at < 0 {
 		return "", false
@@ -85,10 +86,8 @@ func (s *stretch) noteLoss(result *pipeline.Result, first, end int, offsetOf fun
 			continue
 		}
 		s.loss = loss{any: true}
-		if origin, inTail := (tail{s}).envelope(f.Source); inTail && !f.Timer {
-			s.loss.last = &account.Position{Partition: origin.Partition, Offset: origin.Offset}
-		} else if !f.Timer {
-			s.loss.last = &account.Position{Partition: s.number, Offset: offsetOf(f.Source)}
+		if !f.Timer {
+			s.loss.last = new(s.positionOf(f.Source, offsetOf(f.Source)))
 		}
 		return
 	}

@@ -253,7 +253,10 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 		return 0, strayError{*found}
 	}
 	s.outputs.SetCodec(x.Codec())
-	in := transform.Input{Topic: s.meta.Declared().Topic, Partition: s.number, Place: abi.PlaceDerivation, Leave: s.leave}
+	if len(s.meta.Inputs) > 0 {
+		ctx = transform.WithInput(ctx, s.input())
+	}
+	in := transform.Input{Topic: sourceOf(s.meta, s.input()), Partition: s.number, Place: abi.PlaceDerivation, Leave: s.leave}
 	if s.through.Partitioning().Rekeys && s.Loader.Image().AgreedVersion() >= metadata.FlowVersion {
 		in.Rekey = (&tombstoneCheck{stretch: s, ctx: ctx, base: batch.BaseOffset()}).check
 	}
@@ -356,27 +359,6 @@ func (s *stretch) take(x *transform.Transformer, base, behind int64) (next int64
 		return 0, err
 	}
 	return next, nil
-}
-
-// pauseBefore returns the source offset of the first record at which a stage with on_error=pause stops, or else behind.
-func (s *stretch) pauseBefore(faults []pipeline.Fault, offsetOf func(source int) int64, behind int64) int64 {
-	for i := range faults {
-		f := &faults[i]
-		if at := offsetOf(f.Source); f.Paused && at >= s.begin && at < behind {
-			behind = at
-			s.paused = &pausedError{
-				offset: at, stage: account.StageName(f), rejects: f.Outcome == pipeline.OutcomeRejected, timer: f.Timer,
-				message: account.ClipTo(f.Message, maxPauseMessageBytes),
-			}
-			if origin, ok := (tail{s}).envelope(f.Source); ok {
-				s.paused.origin = &origin
-				if origin.Head != s.pipeline.Partitioning().Head {
-					s.paused.version = origin.Head
-				}
-			}
-		}
-	}
-	return behind
 }
 
 // useTopics takes the topics that records are routed to into the plan. It returns the source offset of the first record

@@ -176,6 +176,7 @@ func (t *task) attempt(ctx context.Context) error {
 	if err := t.resume(ctx); err != nil {
 		return err
 	}
+	t.book.join.Store(joinCounts(t))
 	t.book.known.Store(true)
 	t.publish()
 	t.noteBegun()
@@ -335,9 +336,11 @@ func (t *task) advance(ctx context.Context) (moved bool, err error) {
 		return f.Next > next, nil
 	}
 	*buf = f.Batches
+	t.gate.alignment.read += len(f.Batches)
 	if next, err = t.derive(ctx, f); err != nil {
 		return false, err
 	}
+	t.book.join.Store(joinCounts(t))
 	t.next.Store(next)
 	t.failed.Store(nil)
 	return true, nil

@@ -51,6 +51,9 @@ func (t *task) stages() (stages []*state.Stage) {
 
 func hasTimer(s *state.Stage) bool { return s.NextTimer() != math.MaxInt64 }
 
+// isOverdue reports whether a stage has had more due timers than fire at once.
+func isOverdue(s *state.Stage) bool { return hasTimer(s) && s.NextTimer() <= s.Time() }
+
 // writers returns inflow, and the derivations and pipelines that are configured to write to the source.
 func (t *task) writers() (in streamtime.Inflow, declared []uint64) {
 	in, declared = t.inflow(), t.ticker.feeders(t.meta)
@@ -93,6 +96,8 @@ func (t *task) tick(ctx context.Context) error {
 	}
 	if k.wake = k.checked.Add(watchEvery); !timers {
 		k.wake = k.checked.Add(tickEvery)
+	} else if slices.ContainsFunc(stages, isOverdue) {
+		k.wake = k.checked
 	}
 	if time.Now().Before(k.wake) {
 		return nil

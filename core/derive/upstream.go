@@ -88,6 +88,7 @@ func (g graph) Upstream(id uint64) (streamtime.Upstream, bool) {
 	return streamtime.Upstream{
 		ID: id, Name: d.Name, Topic: d.Topic, Partitions: image.Topic(d.Topic).Partitions,
 		Feeders: g.feeders(image, d), Advances: d.IdleTimeoutMS > 0 && !isLinked(image, d.Topic),
+		OneOfMany: len(d.Inputs) > 0 && !d.IsTail(),
 	}, true
 }
 
@@ -108,7 +109,10 @@ func (g graph) Reports(ctx context.Context, of streamtime.Upstream) map[int32]st
 // feeders returns the derivations, steps and write pipelines that are known to write to the source of d.
 func (g graph) feeders(image *metadata.Image, d *metadata.Derivation) (ids []uint64) {
 	if d.IsTail() {
-		return []uint64{d.Declared().ID}
+		for _, head := range d.Declared().Heads() {
+			ids = append(ids, head.ID)
+		}
+		return ids
 	}
 	if isLinked(image, d.Topic) {
 		return nil

@@ -117,6 +117,13 @@ func (b *Builder) Derivation(name, topic, output string, stages []Stage, routed 
 	b.routes(n, output, stages, routed)
 }
 
+// Inputs adds further topics that a derivation reads.
+func (b *Builder) Inputs(derivation string, topics ...string) {
+	for _, topic := range topics {
+		b.reads(Derivation.Named(derivation), Read, topic)
+	}
+}
+
 // Queue adds a work queue on a topic or view. deadLetterTopic may be empty.
 func (b *Builder) Queue(name, topic, deadLetterTopic string) {
 	n := b.add(Queue.Named(name))
@@ -198,7 +205,8 @@ func (b *Builder) resolve(e Edge) Edge {
 // routeMembers are the members in which the configurations of built-in plugins name their destinations. nil stands for
 // members whose names are field values.
 var routeMembers = map[string][]string{
-	"route": {"to", "otherwise"}, "cel": {"to", "otherwise"}, "aggregate": {"late_topic"}, "route-by-field": nil,
+	"route": {"to", "otherwise"}, "cel": {"to", "otherwise"}, "aggregate": {"late_topic"}, "join": {"late_topic"},
+	"route-by-field": nil,
 }
 
 // appendRoutes adds the certain routes before the possible ones.

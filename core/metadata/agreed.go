@@ -16,7 +16,7 @@ const (
 	// KnownVersion is the newest that this broker knows. Version 4 also stands for internal topics, and
 	// entries of partitions, that earlier ones would take for something else. Version 6 adds leader epochs to the
 	// state of consumers, and partition snapshots without the aborted transactions that compaction has removed.
-	KnownVersion = FlowVersion
+	KnownVersion = InputsVersion
 	// SecurityVersion adds users, tokens, ACLs, quotas, secrets, stage routes and owners of producer ids. It also covers
 	// re-keying derivations, and the groups, transactions and topic settings of Kafka clients.
 	SecurityVersion = 7
@@ -40,6 +40,8 @@ const (
 	CustodyVersion = 14
 	// FlowVersion adds the guarantees that span several steps of a flow.
 	FlowVersion = 15
+	// InputsVersion adds derivations with several inputs.
+	InputsVersion = 16
 )
 
 // AgreeVersion says that every broker, from now on, knows the commands of a version. The agreed version never
@@ -57,8 +59,8 @@ var agreedSince = map[string]map[int]int{
 	"delete_pipeline":       {2: 2},
 	"put_view":              {2: 2, 3: 2, 4: 4, 5: 7, 6: 8, 7: 10, 8: 11, 9: 15},
 	"delete_view":           {2: 2},
-	"put_derivation":        {2: 2, 3: 2, 4: 2, 5: 3, 6: 4, 7: 7, 8: 8, 9: 10, 10: 11, 11: 15},
-	"alter_derivation":      {1: 3, 2: 15},
+	"put_derivation":        {2: 2, 3: 2, 4: 2, 5: 3, 6: 4, 7: 7, 8: 8, 9: 10, 10: 11, 11: 15, 12: 16},
+	"alter_derivation":      {1: 3, 2: 15, 3: 16},
 	"halt_derivation":       {1: 5},
 	"delete_derivation":     {2: 2},
 	"settle_derivation":     {1: 2, 2: 2},

@@ -46,7 +46,7 @@ func (c PutDerivation) idleTimeout(source *Topic, old *Derivation) (int64, error
 	case ms < -1 || ms > maxIdleTimeoutMS:
 		return 0, errcode.New(errcode.InvalidRequest,
 			"idle_timeout_ms must be from 1 to %d (365 days), or -1 to disable the timeout, not %d", int64(maxIdleTimeoutMS), ms)
-	case ms > 0 && source.Link != nil && (old == nil || ms != old.IdleTimeoutMS):
+	case ms > 0 && source.Link != nil && len(c.Inputs) == 0 && (old == nil || ms != old.IdleTimeoutMS):
 		return 0, errcode.New(errcode.InvalidRequest,
 			"topic %s is linked, and an idle timeout needs to write to the source; omit it, or derive into a local topic first", source.Name)
 	case ms != 0:
@@ -97,6 +97,7 @@ func (c AlterDerivation) apply(next *Image, at time.Time) (Result, error) {
 		d.ID, d.Version, d.StartFrom, d.Retired = next.nextDerived, next.count(countDerivation, c.Name), c.StartFrom, nil
 		d.SourcePartitions, d.Removed, d.Skips, d.OrderedLate = next.topics.Get(d.Topic).Partitions, nil, nil, false
 		next.nextDerived++
+		d.beginInputs(next)
 		if err := (shuffles{next}).replay(c.Grouping, old, &d); err != nil {
 			return Result{}, err
 		}

@@ -84,6 +84,9 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 	if err := expectVersion("derivation "+c.Name, c.Expected, derivationVersion(old, c.Expected)); err != nil {
 		return Result{}, err
 	}
+	if err := c.checkInputs(next, old); err != nil {
+		return Result{}, err
+	}
 	start, err := c.startFrom(old)
 	if err != nil {
 		return Result{}, err
@@ -92,7 +95,7 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	d := &Derivation{Name: c.Name, Topic: c.Topic, Output: c.Output, StartFrom: start, Stages: stages, UpdatedAt: at}
+	d := &Derivation{Name: c.Name, Topic: c.Topic, Output: c.Output, StartFrom: start, Stages: stages, UpdatedAt: at, Inputs: c.Inputs}
 	current, err := c.identify(next, old, d)
 	if err != nil {
 		return Result{}, err
@@ -112,13 +115,14 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 			return Result{}, err
 		}
 		d.FirstID, d.Skips, d.OrderedLate = old.FirstID, old.Skips, old.OrderedLate
-		d.Routed, d.RoutesNoted = old.Routed, old.RoutesNoted
+		d.Routed, d.RoutesNoted, d.Inputs = old.Routed, old.RoutesNoted, old.Inputs
 		if next.AgreedVersion() >= FlowVersion { // a resume acknowledges discarded records, and a new version must not
 			d.Resumed = old.Resumed
 		}
 	} else {
 		d.ID, d.RoutesNoted = next.nextDerived, next.AgreedVersion() >= FlowVersion
 		next.nextDerived++
+		d.beginInputs(next)
 		if c.Retire {
 			d.SourcePartitions = next.topics.Get(c.Topic).Partitions
 		}
@@ -204,16 +208,20 @@ func (d *Derivation) checkLoop(i *Image) error {
 	b := flowBuilder{Builder: new(flow.Builder), image: i}
 	others := slices.DeleteFunc(i.Derivations(), func(other *Derivation) bool { return other.Name == d.Name })
 	for _, each := range append(others, d) {
-		b.Topic(each.Topic)
+		for _, topic := range each.Sources() {
+			b.Topic(topic)
+		}
 		b.addDerivation(each)
 	}
-	source := flow.Topic.Named(d.Topic)
-	cycle := b.Graph().Path(func(e flow.Edge) bool { return flow.Carries(e) && e.Kind != flow.Route }, source, source)
-	if cycle == nil {
-		return nil
+	graph := b.Graph()
+	for _, topic := range d.Sources() {
+		source := flow.Topic.Named(topic)
+		if cycle := graph.Path(func(e flow.Edge) bool { return flow.Carries(e) && e.Kind != flow.Route }, source, source); cycle != nil {
+			return errcode.New(errcode.InvalidPipeline, "derivation %s would feed itself: its records return to %s through %s",
+				d.Name, topic, cycle[len(cycle)-1].From).With("derivation", cycle[len(cycle)-1].From.Name)
+		}
 	}
-	return errcode.New(errcode.InvalidPipeline, "derivation %s would feed itself: its records return to %s through %s",
-		d.Name, d.Topic, cycle[len(cycle)-1].From).With("derivation", cycle[len(cycle)-1].From.Name)
+	return nil
 }
 
 func (c DeleteDerivation) apply(next *Image, _ time.Time) (Result, error) {

@@ -104,6 +104,8 @@ type PutDerivation struct {
 	Stateful []string `json:"stateful,omitempty"`
 	// Grouping lets the command repartition the derivation.
 	Grouping *Grouping `json:"grouping,omitempty"`
+	// Inputs are as in Derivation.
+	Inputs []Input `json:"inputs,omitempty"`
 }
 
 // AlterDerivation pauses a derivation, resumes it, or lets it begin anew.
@@ -238,10 +240,11 @@ func (c PutDerivation) kind() (string, int) {
 		since(6, grant(c.Stages)), since(7, secured(c.Stages)), since(8, decodes(c.Stages)),
 		since(9, c.IdleTimeoutMS != 0 || c.DefaultIdleTimeoutMS != 0 || len(c.Stateful) > 0 || pausesOrIdentifies(c.Stages)),
 		since(10, needsTableVersion(c.Stages)),
-		since(11, c.Grouping != nil || prunes(c.Stages) || slices.ContainsFunc(c.Stages, func(s Stage) bool { return s.KeepsKeys })))
+		since(11, c.Grouping != nil || prunes(c.Stages) || slices.ContainsFunc(c.Stages, func(s Stage) bool { return s.KeepsKeys })),
+		since(12, len(c.Inputs) > 0))
 }
 func (c AlterDerivation) kind() (string, int) {
-	return "alter_derivation", since(2, c.Grouping != nil || c.Skip != nil)
+	return "alter_derivation", max(since(2, c.Grouping != nil || c.Skip != nil), since(3, c.Skip != nil && c.Skip.Topic != ""))
 }
 
 // pausesOrIdentifies reports whether a stage has on_error=pause or an id.

@@ -57,6 +57,7 @@ func (b flowBuilder) addPipeline(p *Pipeline) {
 
 func (b flowBuilder) addDerivation(d *Derivation) {
 	b.Derivation(d.Name, d.Topic, d.Output, b.stages(d.Stages), d.Routed...)
+	b.Inputs(d.Name, d.Sources()...)
 }
 
 func (b flowBuilder) addConnector(c *Connector) {

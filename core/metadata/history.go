@@ -39,6 +39,8 @@ type FormerWriter struct {
 	Others    []TopicID     `json:"others,omitempty"`
 	AllWrites bool          `json:"all_writes,omitempty"`
 	Stages    []FormerStage `json:"stages"`
+	// InputName is the name of Input in a derivation with several, which has a FormerWriter for each. It needs InputsVersion.
+	InputName string `json:"input_name,omitempty"`
 }
 
 // IsPipeline reports whether w was a write pipeline.
@@ -161,7 +163,12 @@ func (h History) writersOf(n flow.Node) (all []FormerWriter) {
 			add(p.Topic, p.Topic, p.Candidate.Stages, p.AllWrites)
 		}
 	} else if d := h.Derivation(n.Name); d != nil && n.Kind == flow.Derivation {
-		add(d.Topic, d.Output, d.Stages, false)
+		for _, topic := range d.Sources() {
+			add(topic, d.Output, d.Stages, false)
+		}
+		for i, in := range d.Inputs {
+			all[i].InputName = in.Topic
+		}
 	}
 	return all
 }
@@ -188,7 +195,7 @@ func (h History) othersOf(n flow.Node) (ids []TopicID) {
 func (h History) MakesPlainJSON() bool {
 	converts := func(s Stage) bool { return s.EncodesJSON() || len(s.Tables) > 0 }
 	for _, d := range h.derivations.All() {
-		if slices.ContainsFunc(d.Stages, converts) {
+		if slices.ContainsFunc(d.Stages, converts) || len(d.Inputs) > 0 { // a join needs no encode
 			return true
 		}
 	}

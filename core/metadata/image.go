@@ -170,7 +170,7 @@ func (i *Image) Derivations() []*Derivation { return sorted(i.derivations) }
 // Derived reports whether a derivation reads from one of the topics that match, without listing all of them.
 func (i *Image) Derived(match func(topic string) bool) bool {
 	for _, d := range i.derivations.All() {
-		if match(d.Topic) || d.Shuffle != nil && match(d.Shuffle.Topic()) {
+		if slices.ContainsFunc(d.Sources(), match) || d.Shuffle != nil && match(d.Shuffle.Topic()) {
 			return true
 		}
 	}
@@ -182,7 +182,7 @@ type user struct {
 	kind   userKind
 	name   string
 	stages []Stage
-	topics [2]string // that it reads from and writes to, besides dead letters; "" for none
+	topics []string // that it reads from and writes to, besides dead letters
 	// version is that of a replaced version of a derivation, which is being finished; else 0.
 	version uint64
 }
@@ -213,7 +213,7 @@ func (u user) label() string {
 
 // usesTopic reports whether it names a topic.
 func (u user) usesTopic(topic string) bool {
-	return slices.Contains(u.topics[:], topic) || u.readsTable(topic) ||
+	return slices.Contains(u.topics, topic) || u.readsTable(topic) ||
 		slices.ContainsFunc(u.stages, func(s Stage) bool { return s.DeadLetterTopic == topic })
 }
 
@@ -226,16 +226,16 @@ func (i *Image) users(match func(user) bool) []user {
 		}
 	}
 	for _, p := range i.pipelines.All() {
-		add(user{kind: pipelineUser, name: p.Topic, stages: p.Stages, topics: [2]string{p.Topic}})
+		add(user{kind: pipelineUser, name: p.Topic, stages: p.Stages, topics: []string{p.Topic}})
 		if p.Candidate != nil {
-			add(user{kind: candidateUser, name: p.Topic, stages: p.Candidate.Stages, topics: [2]string{p.Topic}})
+			add(user{kind: candidateUser, name: p.Topic, stages: p.Candidate.Stages, topics: []string{p.Topic}})
 		}
 	}
 	for _, v := range i.views.All() {
-		add(user{kind: viewUser, name: v.Name, stages: v.Stages, topics: [2]string{v.Topic}})
+		add(user{kind: viewUser, name: v.Name, stages: v.Stages, topics: []string{v.Topic}})
 	}
 	for _, d := range i.derivations.All() {
-		add(user{kind: derivationUser, name: d.Name, stages: d.Stages, topics: [2]string{d.Topic, d.Output}})
+		add(user{kind: derivationUser, name: d.Name, stages: d.Stages, topics: append(d.Sources(), d.Output)})
 		for _, r := range d.Retired {
 			add(user{kind: derivationUser, name: d.Name, stages: r.Stages, version: r.Version})
 		}

@@ -227,6 +227,8 @@ type Derivation struct {
 	KeySchema int `json:"key_schema,omitempty"`
 	// Converted is the version that a NoteStrays or an OrderRows has made, or 0.
 	Converted uint64 `json:"converted,omitempty"`
+	// Inputs lists the sources if there are several. Topic is then the first of them.
+	Inputs []Input `json:"inputs,omitempty"`
 	// Shuffle is set if the derivation is repartitioned. Step is set only in the results of Steps.
 	Shuffle *Shuffle `json:"shuffle,omitempty"`
 	Step    *Step    `json:"-"`

@@ -33,8 +33,8 @@ const GroupByPartition = "partition"
 type Shuffle struct {
 	ID    uint64 `json:"id"`    // of the tail; changes only in a replay
 	Stage int    `json:"stage"` // index of the tail's first stage; with Grouping.Orders, it can be the number of stages
-	// By selects a record's partition: GroupByKey, GroupByPartition, "value" or a field path. If it is empty, all records go
-	// to one partition.
+	// By selects a record's partition: GroupByKey, GroupByPartition, GroupByInputs, "value" or a field path. If it is empty,
+	// all records go to one partition.
 	By string `json:"by,omitempty"`
 	// Head is the version that introduced the head's stages and By. Each record in the shuffle topic carries it.
 	Head uint64 `json:"head"`
@@ -85,10 +85,16 @@ func (g Grouping) Spans(source *Topic, old *Derivation) bool {
 	return g.Orders || g.Stateful && source.Partitions > 1 && (g.Regroups || grown || old != nil && old.Strays == StraysFound)
 }
 
-// Step marks a Derivation value as one step of a repartitioned derivation. It is not stored.
+// spans is Grouping.Spans for d, the successor of old. Any group can be in several inputs.
+func (s shuffles) spans(g *Grouping, old, d *Derivation) bool {
+	return g.Stateful && len(d.Inputs) > 0 || g.Spans(s.Topic(d.Topic), old)
+}
+
+// Step marks a Derivation value as one step of a derivation that is repartitioned or has several inputs. It is not stored.
 type Step struct {
-	Of   *Derivation
-	Tail bool
+	Of    *Derivation
+	Tail  bool
+	Input int // of a head: its index in Of.Inputs
 }
 
 // Declared returns the derivation that d is a step of, or else d.
@@ -115,10 +121,13 @@ func (d *Derivation) KeepsPartitions() bool {
 	return d.Shuffle == nil || d.Shuffle.By == GroupByPartition
 }
 
-// Steps returns what runs for a derivation: itself, or its head and its tail. The last one has the state.
+// Steps returns what runs for a derivation: itself, or its heads and its tail. The last one has the state.
 func (d *Derivation) Steps() []*Derivation {
-	if d.Shuffle == nil {
+	if d.Step != nil || d.Shuffle == nil && len(d.Inputs) == 0 {
 		return []*Derivation{d}
+	}
+	if d.Shuffle == nil {
+		return d.perInput(*d)
 	}
 	head, tail := *d, *d
 	head.Shuffle, head.Step, head.Retired = nil, &Step{Of: d}, nil
@@ -132,7 +141,7 @@ func (d *Derivation) Steps() []*Derivation {
 		head.Retired = append(head.Retired, Revision{Version: r.Version, Stages: before})
 		tail.Retired = append(tail.Retired, Revision{Version: r.Version, Stages: after})
 	}
-	return []*Derivation{&head, &tail}
+	return append(d.perInput(head), &tail)
 }
 
 // StepsOf returns the steps of derivations.
@@ -180,12 +189,12 @@ func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error
 	}
 	if was == nil {
 		switch {
-		case inherited == "" && !g.Spans(s.Topic(d.Topic), old):
+		case inherited == "" && !s.spans(g, old, d):
 			if d.Strays != StraysFound && len(d.Removed) == 0 { // a later version may continue the state of a removed stage
 				g.resetStrays(d, s.Topic(d.Topic))
 			}
 			return nil
-		case !g.Spans(s.Topic(d.Topic), old), inherited != "" && g.WasSplit:
+		case !s.spans(g, old, d), inherited != "" && g.WasSplit:
 			return nil
 		case inherited != "":
 			return refuseRegrouping(d, inherited, "the partitions of topic "+d.Topic)
@@ -230,7 +239,7 @@ func (s shuffles) replay(g *Grouping, old, d *Derivation) error {
 	if err := g.check(d); err != nil {
 		return err
 	}
-	if g.expectKeySchema(d); g.Spans(s.Topic(d.Topic), old) {
+	if g.expectKeySchema(d); s.spans(g, old, d) {
 		shuffle := g.shuffle()
 		if old.Shuffle != nil { // the new totals must replace the old ones in their partitions
 			shuffle.Partitioner = old.Shuffle.Partitioner
@@ -271,9 +280,9 @@ func refuseRegrouping(d *Derivation, stage, was string) error {
 		d.Name, stage, was)
 }
 
-// create gives d a tail and its topic, and sets ID and Head. The topic's replicas start on the brokers of the source's.
+// create gives d a tail and its topic, and sets ID and Head. The topic's replicas start on the brokers of a source's.
 func (s shuffles) create(shuffle Shuffle, d *Derivation) error {
-	source := s.Topic(d.Topic)
+	source := d.widestSource(s.Image)
 	shuffle.ID, shuffle.Head = s.nextDerived, d.Version
 	d.Shuffle = &shuffle
 	t := &Topic{
@@ -308,6 +317,9 @@ func (s shuffles) forget(d *Derivation) {
 
 // valid reports whether the shuffles of a derivation from a snapshot fit its stages and the topics.
 func (s shuffles) valid(d *Derivation) bool {
+	if slices.ContainsFunc(d.Inputs, func(in Input) bool { return s.Topic(in.Topic) == nil }) {
+		return false
+	}
 	return (d.Shuffle == nil || s.Topic(d.Shuffle.Topic()) != nil) && !slices.ContainsFunc(d.Revisions(), func(r Revision) bool {
 		return r.Shuffle != nil && (r.Shuffle.Stage < 0 || r.Shuffle.Stage > len(r.Stages))
 	})

@@ -13,11 +13,18 @@ const maxSkips = 100
 
 // Skip exempts one record of a derivation's source from on_error=pause. It needs FlowVersion.
 type Skip struct {
-	Partition int32 `json:"partition"`
-	Offset    int64 `json:"offset"`
+	// Topic is set if the derivation has several inputs. It needs InputsVersion.
+	Topic     string `json:"topic,omitempty"`
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset"`
 	// Version is the derivation's at the time of the skip. A later version can fail at another stage, and so pauses again.
 	Version         uint64 `json:"version"`
 	DeadLetterTopic string `json:"dead_letter_topic,omitempty"` // empty: the record is discarded
+}
+
+// Names reports whether the skip is for a record.
+func (s Skip) Names(topic string, partition int32, offset int64) bool {
+	return s.Topic == topic && s.Partition == partition && s.Offset == offset
 }
 
 // addSkip adds the skip of a command to d, provided that d is still in the pause that the command was made for.
@@ -29,17 +36,17 @@ func (c AlterDerivation) addSkip(image *Image, d *Derivation) error {
 	if err := s.checkTopic(image, *d); err != nil {
 		return err
 	}
-	others := slices.DeleteFunc(slices.Clone(d.Skips), func(o Skip) bool { return o.Partition == s.Partition && o.Offset == s.Offset })
+	others := slices.DeleteFunc(slices.Clone(d.Skips), func(o Skip) bool { return o.Names(s.Topic, s.Partition, s.Offset) })
 	d.Skips = append(others[max(0, len(others)+1-maxSkips):], s)
 	return nil
 }
 
 // checkTopic applies the rules of a stage's dead-letter topic. It also refuses the output, whose readers expect processed records.
 func (s Skip) checkTopic(image *Image, d Derivation) error {
-	switch s.DeadLetterTopic {
-	case "":
+	switch {
+	case s.DeadLetterTopic == "":
 		return nil
-	case d.Topic, d.Output:
+	case d.Reads(s.DeadLetterTopic), s.DeadLetterTopic == d.Output:
 		return errcode.New(errcode.InvalidRequest,
 			"topic %s is the source or the output of derivation %s; choose another dead-letter topic", s.DeadLetterTopic, d.Name)
 	}

@@ -24,19 +24,20 @@ import (
 //
 // The same state always has the same bytes.
 const (
-	snapshotMagic   = "wmillmd\n"
-	snapshotVersion = 1
-	snapshotSecond  = 2  // with retired versions, or an agreed version
-	snapshotThird   = 3  // with brokers, a derivation that is or was paused, or a candidate of a pipeline
-	snapshotFourth  = 4  // from agreed version 7
-	snapshotFifth   = 5  // with a broker that has been replaced
-	snapshotSixth   = 6  // with a pipeline that applies, or applied, to all writes
-	snapshotSeventh = 7  // with a field of a derivation, view or assignment that needs WatermarkVersion
-	snapshotEighth  = 8  // from TableVersion
-	snapshotNinth   = 9  // from ConnectorVersion
-	snapshotTenth   = 10 // from CustodyVersion
-	snapshotNewest  = 11 // from FlowVersion
-	snapshotHeader  = 24
+	snapshotMagic    = "wmillmd\n"
+	snapshotVersion  = 1
+	snapshotSecond   = 2  // with retired versions, or an agreed version
+	snapshotThird    = 3  // with brokers, a derivation that is or was paused, or a candidate of a pipeline
+	snapshotFourth   = 4  // from agreed version 7
+	snapshotFifth    = 5  // with a broker that has been replaced
+	snapshotSixth    = 6  // with a pipeline that applies, or applied, to all writes
+	snapshotSeventh  = 7  // with a field of a derivation, view or assignment that needs WatermarkVersion
+	snapshotEighth   = 8  // from TableVersion
+	snapshotNinth    = 9  // from ConnectorVersion
+	snapshotTenth    = 10 // from CustodyVersion
+	snapshotEleventh = 11 // from FlowVersion
+	snapshotNewest   = 12 // from InputsVersion
+	snapshotHeader   = 24
 )
 
 // MaxImageBytes bounds what a restore will read into memory.
@@ -89,8 +90,11 @@ type body struct {
 
 // version is the oldest format that has all of the body.
 func (b *body) version() uint32 {
-	if b.AgreedVersion >= FlowVersion {
+	if b.AgreedVersion >= InputsVersion {
 		return snapshotNewest
+	}
+	if b.AgreedVersion >= FlowVersion {
+		return snapshotEleventh
 	}
 	if b.AgreedVersion >= CustodyVersion {
 		return snapshotTenth

@@ -38,6 +38,9 @@ func (t *Telemetry) collectDerivations(o metric.Observer) {
 			if p.Partition >= 0 {
 				number = strconv.Itoa(int(p.Partition))
 			}
+			if p.Topic != "" {
+				number = p.Topic + "/" + number
+			}
 			place := labels(attribute.String("derivation", d.Name), attribute.String("partition", number))
 			o.ObserveInt64(t.instruments.derivationLag, p.Lag, place)
 			o.ObserveInt64(t.instruments.derivationFailing, failing, place)

@@ -30,6 +30,7 @@ type loadKey struct {
 	name    string
 	version uint64
 	tail    bool
+	topic   string // tells the heads of a derivation apart
 }
 
 type failedLoad struct {

@@ -23,6 +23,9 @@ func attribute(ctx context.Context, image *metadata.Image, spec Spec, built *pip
 	if stored := spec.Version != 0; stored || !spec.Trial || spec.Authorized { // a dry run can claim any topic
 		built.LogTopic = spec.Topic
 	}
+	for i := 1; i < len(spec.Inputs) && spec.Tail; i++ {
+		built.LogInputs = append(built.LogInputs, spec.Inputs[i].Topic)
+	}
 	topic := image.Topic(spec.Topic)
 	if !spec.AdHoc || topic == nil {
 		return

@@ -23,6 +23,7 @@ type step struct {
 	since   int64  // see schema.Path.Since
 
 	earlyRekey bool // see builtin.KeepsTombstones
+	joinsKeys  bool // see serde.Stage.ComparesKeys
 }
 
 // describeAll describes resolved stages.
@@ -89,6 +90,7 @@ type steps []step
 func (all steps) valueStage(index int) serde.Stage {
 	s := all[index]
 	stage := serde.Stage{Paths: s.Paths, KeyHash: s.keyHash, Tombstones: all.tombstones(index), Since: s.since, Joins: len(s.Tables) > 0}
+	stage.Stores, stage.ComparesKeys = s.plugin == joinPlugin, s.joinsKeys
 	switch {
 	case s.Encode != "":
 		stage.Target = serde.Target{JSON: s.EncodesJSON(), SchemaID: s.SchemaID, Prunes: s.Prunes()}

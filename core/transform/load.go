@@ -43,6 +43,8 @@ type Spec struct {
 	// Shuffle loads only the head of a repartitioned derivation, or with Tail only its tail.
 	Shuffle *metadata.Shuffle
 	Tail    bool
+	// Inputs are those of a derivation that has several. Topic is then the one to run on, except in a tail.
+	Inputs []metadata.Input
 }
 
 // Unloaded returns the pipeline of s in a state in which it refuses all records with err.
@@ -86,7 +88,7 @@ func NewLoader(o LoaderOptions) *Loader {
 // Load compiles a pipeline of the metadata. It always returns one; that it cannot be run is its Err, and is
 // logged. When a module did not start, the same error is returned for a while without another attempt.
 func (l *Loader) Load(ctx context.Context, spec Spec) *Pipeline {
-	key, begin := loadKey{spec.Place, spec.Name, spec.Version, spec.Tail}, time.Now()
+	key, begin := loadKey{spec.Place, spec.Name, spec.Version, spec.Tail, spec.Topic}, time.Now()
 	if err := l.backoff.check(key); err != nil {
 		return spec.Unloaded(err)
 	}
@@ -254,11 +256,16 @@ func (l *Loader) compileStages(
 	}
 	described := shuffleStages(all)
 	for i := range stages {
-		l.setCodec(ctx, spec, all, i, &stages[i])
+		if all[i].plugin == joinPlugin {
+			if err := configureJoin(spec, &stages[i]); err != nil {
+				return nil, nil, err
+			}
+		}
+		l.setInputCodecs(ctx, spec, all, i, &stages[i])
 		stages[i].Rekeys, stages[i].CheckRekey = all[i].followsTombstones(), l.checkTombstones(spec, all, i)
 		stages[i].ComparesKeys = shuffle.GetsSourceKeys(described, i)
 	}
-	tables, err := l.bindTables(image, spec, all, stages)
+	tables, err := l.bindTables(image, spec, all.forInput(spec.input()), stages)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -94,6 +94,12 @@ func (p position) before(m schema.Mapping, decodes bool) position {
 
 // stageInput begins at a stage that follows earlier ones in a pipeline. What those decode, they follow themselves.
 func (w *originWalk) stageInput(spec Spec, earlier steps, at position) {
+	for spec, earlier := range earlier.perInput(spec) {
+		w.beforeStage(spec, earlier, at)
+	}
+}
+
+func (w *originWalk) beforeStage(spec Spec, earlier steps, at position) {
 	at.asIs = len(earlier) > 0 && earlier[len(earlier)-1].asksToReinterpret()
 	for _, s := range slices.Backward(earlier) {
 		at.retyped = at.retyped || s.SchemaID != 0
@@ -112,7 +118,9 @@ func (w *originWalk) stageOutput(spec Spec, all steps, at position) {
 	if last > 0 && all[last-1].asksToReinterpret() {
 		return
 	}
-	w.stageInput(spec, all[:last], w.through(all[last], at))
+	for spec, all := range all.perInput(spec) {
+		w.beforeStage(spec, all[:last], w.through(all[last], at))
+	}
 	if w.origins = slices.DeleteFunc(w.origins, func(o serde.Origin) bool { return o.Retyped }); len(w.origins) == 0 {
 		w.origins = nil
 	}
@@ -166,12 +174,12 @@ func (w *originWalk) visit(n flow.Node, at position) {
 }
 
 func (w *originWalk) writers(edges []flow.Edge, at position) {
-	stages := func(stages []metadata.Stage, e flow.Edge, input flow.Node) {
+	stages := func(stages []metadata.Stage, e flow.Edge, input flow.Node, as metadata.Input) {
 		all, err := w.loader.describeAll(w.ctx, w.image, stages)
 		if w.err = cmp.Or(w.err, err); err != nil {
 			return
 		}
-		leaving(all, e.Kind == flow.Records, at, func(stage int, at position) {
+		leaving(all.forInput(as), e.Kind == flow.Records, at, func(stage int, at position) {
 			for _, table := range all[stage].Tables {
 				w.topic(table, at)
 			}
@@ -182,11 +190,13 @@ func (w *originWalk) writers(edges []flow.Edge, at position) {
 		case !e.Writes():
 		case e.From.Kind == flow.Pipeline:
 			for _, alternative := range stagesOf(w.image.Pipeline(e.From.Name)) {
-				stages(alternative, e, e.From)
+				stages(alternative, e, e.From, metadata.Input{})
 			}
 		case e.From.Kind == flow.Derivation:
 			d := w.image.Derivation(e.From.Name)
-			stages(d.Stages, e, flow.Topic.Named(d.Topic))
+			for _, in := range inputsOf(d.Topic, d.Inputs) {
+				stages(d.Stages, e, flow.Topic.Named(in.Topic), in)
+			}
 		case e.From.Kind == flow.Sink && e.Kind == flow.DeadLetter:
 			for _, read := range w.graph.Into(e.From) {
 				w.topic(read.From.Name, at)

@@ -35,9 +35,9 @@ func (w *originWalk) describeFormer(f *metadata.FormerWriter) steps {
 		if err != nil && w.ctx.Err() != nil {
 			w.err = err
 		}
-		all[i] = step{Stage: &metadata.Stage{Encode: s.Encode, SchemaID: s.SchemaID}, Plugin: builtin.Describe(name, s.Config)}
+		all[i] = step{Stage: &metadata.Stage{Encode: s.Encode, SchemaID: s.SchemaID}, Plugin: builtin.Describe(name, s.Config), plugin: name}
 	}
-	return all
+	return all.forInput(metadata.Input{Topic: f.InputName})
 }
 
 // formerTopic continues at the records of a topic that may have been deleted.

@@ -38,6 +38,9 @@ func (p Placement) keepsNumbers(ctx context.Context, topic string, partitions in
 
 // keepsPlaces reports whether a derivation writes a record with an unchanged key under its source partition's number.
 func (p Placement) keepsPlaces(ctx context.Context, d *metadata.Derivation) bool {
+	if len(d.Inputs) > 0 {
+		return false
+	}
 	if d.KeepsPartitions() {
 		return !p.Rekeys(ctx, d.Stages)
 	}
@@ -95,9 +98,15 @@ func (p Placement) Merged(ctx context.Context, topic string) (merged bool) {
 		if err != nil || !shuffle.PassesRows(stages) || d.KeepsState(p.Image) && d.Shuffle == nil && !shuffle.Has(stages, "unique") {
 			return false
 		}
-		merged = merged || shuffle.Has(stages, "rekey") && p.Image.Topic(d.Topic).Partitions > 1
+		merged = merged || shuffle.Has(stages, "rekey") && p.Spread(d.Sources())
 	}
 	return merged
+}
+
+// Spread reports whether some sources have more than one partition in all.
+func (p Placement) Spread(sources []string) bool {
+	t := p.Image.Topic(sources[0])
+	return len(sources) > 1 || t != nil && t.Partitions > 1
 }
 
 // ReachesTable reports whether the tombstones of some nodes can reach a compacted topic, or are in one.
@@ -107,7 +116,7 @@ func (p Placement) ReachesTable(ctx context.Context, from ...flow.Node) bool {
 			return true
 		}
 		stages, _ := p.Loader.ShuffleStages(ctx, p.Image, p.Image.Derivation(n.Name).Stages) // it reports the error itself
-		return !shuffle.Has(stages, "aggregate")
+		return !shuffle.Has(stages, "aggregate") && !shuffle.Has(stages, joinPlugin)
 	}
 	follows := func(e flow.Edge) bool {
 		return (e.Kind == flow.Read || e.Kind == flow.Records || e.Kind == flow.Route && !e.Possible) && passes(e.From)

@@ -20,6 +20,7 @@ func (l *Loader) CheckSchemaDeletion(ctx context.Context, r *registry.Request) e
 	var readers []serde.Reader
 	for _, spec := range storedSpecs(image) {
 		all, _ := l.describeSpec(ctx, image, spec) // a pipeline that cannot be loaded must not block the registry
+		all = all.forInput(spec.input())
 		for i, s := range all {
 			for _, plain := range []bool{true, false} {
 				w := originWalk{ctx: ctx, loader: l, image: image, graph: flows.Of(image), paths: s.Paths, seen: map[string]bool{}}
@@ -52,7 +53,9 @@ func storedSpecs(image *metadata.Image) (all []Spec) {
 		all = append(all, Spec{Place: abi.PlaceView, Topic: v.Topic, Output: v.Name, Stages: v.Stages})
 	}
 	for _, d := range image.Derivations() {
-		all = append(all, Spec{Place: abi.PlaceDerivation, Name: d.Name, Topic: d.Topic, Stages: d.Stages})
+		for _, topic := range d.Sources() {
+			all = append(all, Spec{Place: abi.PlaceDerivation, Name: d.Name, Topic: topic, Stages: d.Stages, Inputs: d.Inputs})
+		}
 	}
 	return all
 }

@@ -1,6 +1,7 @@
 package transform
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,11 @@ type Partitioning struct {
 	Head uint64
 	// Rekeys and Aggregates say that a stage is the built-in plugin rekey or aggregate.
 	Rekeys, Aggregates bool
+	// Joins says that a stage is the built-in plugin join.
+	Joins bool
+	// Forwards says that the pipeline is a tail that joins, and whose later stages change no timestamp. An output is then no older
+	// than its source record or its timer, so the watermark of the source also holds for it.
+	Forwards bool
 	// OwnModule says that a stage is no built-in plugin, and OwnState that such a stage is stateful.
 	OwnModule, OwnState bool
 	// HidesOldKeys says that the old key of a tombstone could show data that the stages mask.
@@ -49,8 +55,9 @@ type Partitioning struct {
 	ForeignKeys bool
 	partitioner metadata.Partitioners // as in metadata.Shuffle
 
-	selector *shuffle.Selector                    // nil unless Output is a shuffle topic
-	newCodec func(context.Context) pipeline.Codec // of the stage that groups; it or its result is nil if that gets values as they are
+	joinsKeys bool                                 // the selector gets the result of shuffle.JoinGroup
+	selector  *shuffle.Selector                    // nil unless Output is a shuffle topic
+	newCodec  func(context.Context) pipeline.Codec // of the stage that groups; it or its result is nil if that gets values as they are
 }
 
 // Partitioning returns nil unless the pipeline is a loaded one of a derivation.
@@ -73,12 +80,16 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec) (_ *Partitioning
 	p.HidesOldKeys, p.ComparesKeys = all.hidesOldKeys(), shuffle.ComparesKeys(stages)
 	p.UsesTime, p.OwnModule = shuffle.UsesTime(stages), shuffle.Has(stages, "")
 	p.OwnState = slices.ContainsFunc(stages, func(s shuffle.Stage) bool { return s.Stateful && s.Plugin == "" })
-	if p.CountsKeys, p.KeepsPlaces = shuffle.CountsKeys(stages), shuffle.KeepsPlaces(stages); spec.Shuffle == nil {
+	p.Forwards = spec.Tail && all.keepJoinTimes()
+	p.Joins, p.KeepsPlaces = all.joinAt() >= 0, shuffle.KeepsPlaces(stages) && len(spec.Inputs) == 0
+	if p.CountsKeys = shuffle.CountsKeys(stages); spec.Shuffle == nil {
 		return p, nil
 	}
 	by := spec.Shuffle.By
 	if p.ByPartition = by == metadata.GroupByPartition; p.ByPartition {
 		by = metadata.GroupByKey
+	} else if by == metadata.GroupByInputs {
+		by, p.joinsKeys = cmp.Or(spec.input().Key, metadata.GroupByKey), spec.input().Key == ""
 	}
 	p.Orders, p.Merged, p.BareTail = spec.Shuffle.Orders(spec.Stages), spec.Shuffle.Merged, spec.Shuffle.Stage == len(spec.Stages)
 	p.Orders = p.Orders || p.Rekeys && shuffle.Has(stages, "unique") && shuffle.PassesRows(stages)
@@ -91,15 +102,13 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec) (_ *Partitioning
 	if p.selector, err = shuffle.NewSelector(by); err != nil {
 		return nil, errcode.New(errcode.InvalidPipeline, "%s: %w", spec.Name, err)
 	}
-	if !p.selector.ReadsValue() {
+	if !p.selector.ReadsValue() && !p.joinsKeys {
 		return p, nil
 	}
 	s := spec.Stages[spec.Shuffle.Stage]
 	grouping := pipeline.StageSpec{Hash: image.Module(s.Module, s.Version).SHA256}
-	l.setCodec(ctx, spec, all, spec.Shuffle.Stage, &grouping)
-	if p.newCodec = grouping.NewCodec; p.newCodec == nil {
-		p.newCodec = grouping.OptionalCodec
-	}
+	l.setInputCodecs(ctx, spec, all, spec.Shuffle.Stage, &grouping)
+	p.newCodec = anyCodec(grouping)
 	return p, nil
 }
 
@@ -134,14 +143,17 @@ func (p *Partitioning) Assign(ctx context.Context, records []pipeline.Emitted, k
 		if compared, found := keys[string(key)]; found {
 			key = compared
 		}
-		if codec != nil && value != nil {
-			var err error
-			if decoded, err = codec.Decode(decoded[:0], value); errors.As(err, new(*pipeline.AbortError)) {
-				return runError(err)
-			} else if err != nil {
-				decoded = nil
-			}
+		var err error
+		if p.joinsKeys {
+			key, err = joinGroup(codec, key)
+		} else if codec != nil && value != nil {
+			decoded, err = codec.Decode(decoded[:0], value)
 			value = decoded
+		}
+		if errors.As(err, new(*pipeline.AbortError)) {
+			return runError(err)
+		} else if err != nil {
+			value = nil
 		}
 		if p.Inherited == 0 {
 			e.Partition = p.selector.Partition(p.partitioner, key, value, partitions)

@@ -69,6 +69,7 @@ var features = []feature{
 	{14, "restore DIR/backups --topic rows --as restored", ""},
 	{15, `derive create regrouped --topic in --output out --stage aggregate,config={"by":"value.mail"}`, ""},
 	{15, `view create pruned --topic in --stage redact,encode=prune:json,config={"mask":["mail"]}`, ""},
+	{16, "derive create merged --input in --input users --output out " + masking, ""},
 }
 
 // mixedCluster is three brokers whose releases a test changes.

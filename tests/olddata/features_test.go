@@ -53,6 +53,9 @@ func checkFeatures(t *testing.T, c *client.Client, version int) {
 	if version >= 15 {
 		checkFlows(t, c)
 	}
+	if version >= 16 {
+		checkJoin(t, c)
+	}
 }
 
 func succeed(t *testing.T, err error) {

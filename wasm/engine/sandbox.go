@@ -148,6 +148,11 @@ func (c *call) logLine(level slog.Level, line []byte) {
 
 // count adds to a sum of the module's own.
 func (c *call) count(name []byte, delta int64) {
+	if c.in != nil {
+		if state, ok := c.in.State.(interface{ Count([]byte, int64) }); ok {
+			state.Count(name, delta)
+		}
+	}
 	if c.sandbox.noMetrics {
 		return
 	}

@@ -217,8 +217,10 @@ func (r *run) encode(i int, made *record.Record, routed bool) error {
 	if r.aborted != nil {
 		return r.aborted
 	}
-	if err := r.encodeKey(i, made); err != nil {
-		return err
+	if routed || !r.current.plainKeys {
+		if err := r.encodeKey(i, made); err != nil {
+			return err
+		}
 	}
 	if made.Value == nil {
 		return nil

@@ -31,6 +31,8 @@ type Fault struct {
 	Waived bool
 	// Timer means that the fault concerns a timer that followed Source, and not Source itself.
 	Timer bool
+	// Limit means that the pause follows from StageSpec.PauseCode. Message has the remedy.
+	Limit bool
 }
 
 // Outcome returns the outcome of input record i. The result must not be brief.

@@ -58,6 +58,15 @@ type StageSpec struct {
 	CheckRekey func(context.Context, Rekeying) error
 	// ComparesKeys gives a stateful module the keys of State.Keys.
 	ComparesKeys bool
+	// PlainKeys leaves the keys of a module's results as it makes them, also if they equal a decoded key.
+	PlainKeys bool
+	// Counters are the metrics of a stateful module that are stored with its state.
+	Counters []string
+	// TimerBytes, unless 0, lowers what the timers after one source record may produce.
+	TimerBytes int
+	// PauseCode, unless 0, is a rejection that pauses a derivation whatever OnError is, because the record is not at fault.
+	// A failure of a timer and a refused output then pause it too: the stage has other records' data in its state.
+	PauseCode uint16
 
 	// MayRoute reports whether the module may write to another topic. nil allows all.
 	MayRoute func(topic string) bool
@@ -98,6 +107,8 @@ type Spec struct {
 	Scope string
 	// LogTopic is the topic that the modules' log lines are attributed to.
 	LogTopic string
+	// LogInputs are further topics whose records those lines can quote.
+	LogInputs []string
 	// NoMetrics discards the counters that the modules define.
 	NoMetrics bool
 }
@@ -152,8 +163,9 @@ type stage struct {
 	log      failureLog
 	totals   totals
 
-	stateful  bool
-	stateName string
+	stateful   bool
+	stateName  string
+	timerBytes int
 
 	tables     []string
 	openTables func(context.Context) (TableReader, error) // nil without tables
@@ -166,6 +178,9 @@ type stage struct {
 	checkRekey   func(context.Context, Rekeying) error
 	comparesKeys bool
 	decodedKeys  bool // see abi.ExportDecodedKeys
+	plainKeys    bool // see StageSpec.PlainKeys
+	counters     []string
+	pauseCode    uint16
 
 	exhausted atomic.Int64 // records in a row that the module did not come to an end on
 }
@@ -232,7 +247,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 		Label: s.label(), Config: s.Config, Limits: s.Limits, Topic: in.Topic, Output: in.Output, NoLog: noLog, Trial: in.Trial,
 		NoMetrics: in.NoMetrics || !abi.GrantsMetrics(s.Capabilities),
 		Private:   in.Scope == "", Scope: in.Scope, LogTopic: in.LogTopic, Secrets: s.Secrets,
-		LogWrite: in.Place == abi.PlaceWrite, LogTables: tablesOf(in.Stages[:index+1]),
+		LogWrite: in.Place == abi.PlaceWrite, LogTables: tablesOf(append([]StageSpec{{Tables: in.LogInputs}}, in.Stages[:index+1]...)),
 	})
 	if err != nil {
 		return nil, err
@@ -242,6 +257,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 		breaker: breaker{observer: pool.Observer(), module: s.label()}, log: failureLog{noReasons: noLog}, stateful: stateful,
 		plainOutputs: stateful && slices.Contains(m.Info().Exports, abi.ExportPlainOutputs),
 		decodedKeys:  slices.Contains(m.Info().Exports, abi.ExportDecodedKeys),
+		plainKeys:    s.PlainKeys, counters: s.Counters, pauseCode: s.PauseCode, timerBytes: cmp.Or(s.TimerBytes, maxTimerBytes),
 	}, nil
 }
 

@@ -28,6 +28,7 @@ type cause struct {
 	code    uint16
 	message string
 	waived  bool // on_error=pause does not apply
+	limit   bool // see StageSpec.PauseCode
 }
 
 // waivedPrefix begins the message of a record that was discarded by Input.Waive.
@@ -36,9 +37,9 @@ const waivedPrefix = "skipped on request: "
 // reject handles a REJECT of record i by the module.
 func (r *run) reject(i int, code uint16, message string) {
 	r.outcome.In++
-	c := cause{outcome: OutcomeRejected, code: code, message: message}
+	c := cause{outcome: OutcomeRejected, code: code, message: message, limit: code != 0 && code == r.current.pauseCode}
 	switch {
-	case r.current.policy == abi.OnErrorPause:
+	case r.current.policy == abi.OnErrorPause || c.limit:
 		r.pause(i, c)
 	case r.current.policy != abi.OnErrorDeadLetter:
 		r.refuseRecord(i, c)
@@ -49,14 +50,22 @@ func (r *run) reject(i int, code uint16, message string) {
 
 // fail applies the stage's on_error to record i.
 func (r *run) fail(i int, code uint16, message string) {
+	r.failBy(i, cause{outcome: OutcomeFailed, code: code, message: message}, r.call.Timer)
+}
+
+// failBy is fail. ofResults says that the failure concerns what the stage has made, and not record i.
+func (r *run) failBy(i int, c cause, ofResults bool) {
 	r.detail()
 	if r.aborted != nil {
 		return // not this record's fault
 	}
 	r.outcome.In++
 	r.outcome.Failed++
-	r.current.log.note(r.pipeline.now(), message)
-	c, policy := cause{outcome: OutcomeFailed, code: code, message: message}, r.current.policy
+	r.current.log.note(r.pipeline.now(), c.message)
+	policy := r.current.policy
+	if c.limit = ofResults && r.current.pauseCode != 0; c.limit {
+		policy, c.message = abi.OnErrorPause, c.message+"; correct the stage or its destination and resume the derivation"
+	}
 	if policy == abi.OnErrorSkip && r.call.Timer {
 		policy = abi.OnErrorDrop // there is no record to pass on
 	}
@@ -126,9 +135,9 @@ func (r *run) refuseRecord(i int, c cause) {
 
 // discard drops record i because of an error. Under on_error=pause, the caller of Run keeps it for a later run.
 func (r *run) discard(i int, c cause) {
-	paused := r.current.policy == abi.OnErrorPause && !c.waived
+	paused := (r.current.policy == abi.OnErrorPause || c.limit) && !c.waived
 	r.note(i, c.code, c.message)
-	r.fault(i, Fault{Outcome: c.outcome, Message: c.message, Discarded: !paused, Paused: paused, Waived: c.waived})
+	r.fault(i, Fault{Outcome: c.outcome, Message: c.message, Discarded: !paused, Paused: paused, Waived: c.waived, Limit: c.limit})
 	r.out.Verdicts[r.source(i)].Discarded = true
 	switch {
 	case c.outcome == OutcomeRejected:

@@ -96,6 +96,7 @@ type run struct {
 
 	state      *State // nil unless a stage is stateful
 	stateBytes int    // changed by the run
+	overdue    *int64 // after a tick, the first timer that is due in an earlier stage and has not fired
 	nth        int    // in a stateful stage: calls so far for the same source record
 }
 
@@ -333,7 +334,8 @@ func (r *run) record(i int, group []abi.Action) {
 	}
 	own, why := r.check(i, group)
 	if why != nil {
-		r.fail(i, 0, r.current.pool.MaskSecrets(why.Error())) // it can name the topic that the module chose
+		// The message can name the topic that the module chose.
+		r.failBy(i, cause{outcome: OutcomeFailed, message: r.current.pool.MaskSecrets(why.Error())}, true)
 		return
 	}
 	r.outcome.In++

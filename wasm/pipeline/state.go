@@ -91,6 +91,7 @@ func (r *run) statefulCalls() error {
 	r.detail()
 	all, base, st := r.from, r.call.BaseTimestamp, r.state.Table.Stage(r.current.stateName)
 	r.call.State = st
+	st.Counters.Track(r.current.counters)
 	defer r.current.pool.Reserve(&r.use)()
 	defer func() { r.from, r.call.State, r.call.Timer, r.call.BaseTimestamp, r.nth = all, nil, false, base, 0 }()
 	one := set{sources: []int32{-1}, intact: []bool{false}, timed: []bool{false}}
@@ -120,11 +121,8 @@ func (r *run) statefulCalls() error {
 		}
 	}
 	if tick != nil && r.inRange(0) {
-		rest := *tick
-		rest.Elapsed = 0
-		st.Advance(max(idleTo, st.Target(rest)))
 		r.from, one.sources[0] = one, 0
-		if err := r.fireTimers(st, &timerBytes); err != nil {
+		if err := r.applyTick(st, idleTo, &timerBytes); err != nil {
 			return err
 		}
 	}
@@ -132,10 +130,29 @@ func (r *run) statefulCalls() error {
 	return r.state.Table.Err()
 }
 
-// fireTimers calls the stage for the timers that are due, until produced reaches maxTimerBytes. r.from must have room
+// applyTick advances a stage by the run's tick, at least to idleTo. It stops before the overdue timers of earlier stages, whose
+// outputs would otherwise be late.
+func (r *run) applyTick(st *state.Stage, idleTo int64, produced *int) error {
+	rest := *r.state.Tick
+	rest.Elapsed = 0
+	to := max(idleTo, st.Target(rest))
+	if r.overdue != nil {
+		to = min(to, *r.overdue-1) // the result of a window is that much older than its timer
+	}
+	st.Advance(to)
+	if err := r.fireTimers(st, produced); err != nil || *produced < r.current.timerBytes {
+		return err
+	}
+	if next := st.NextTimer(); next <= st.Time() {
+		r.overdue = &next
+	}
+	return nil
+}
+
+// fireTimers calls the stage for the timers that are due, until produced reaches the stage's limit. r.from must have room
 // for one record.
 func (r *run) fireTimers(st *state.Stage, produced *int) error {
-	for *produced < maxTimerBytes {
+	for *produced < r.current.timerBytes {
 		key, at, due := st.PopTimer()
 		if !due {
 			break
@@ -169,6 +186,9 @@ func (r *run) statefulCall(st *state.Stage) (size int, err error) {
 		return 0, err
 	}
 	r.nth++
+	if r.outcome.Failed == failed {
+		st.Counters.Keep()
+	}
 	if r.outcome.Failed > failed || len(r.out.actions) > 0 && r.out.actions[0].Kind == abi.Reject {
 		st.Abort()
 		return 0, nil

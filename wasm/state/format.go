@@ -9,6 +9,7 @@ import (
 // A stored key is the stage's name, a zero byte, a kind, and the rest. See docs/formats/state.md.
 const (
 	kindClock = 'c' // no rest; the value is an encoded clock
+	kindCount = 'n' // the name of a counter; the value is its total in 8 bytes
 	kindValue = 'k' // the module's key; the value has a header
 	kindTimer = 't' // the time and the module's key; the value is one zero byte
 )
@@ -60,6 +61,8 @@ func Valid(key, value []byte) bool {
 	switch _, kind, rest := split(key); kind {
 	case kindClock:
 		return value == nil || len(value) == timeBytes || len(value) == heldClockBytes
+	case kindCount:
+		return value == nil || len(value) == 8
 	case kindTimer:
 		return len(rest) >= timeBytes && (value == nil || len(value) == 1)
 	case kindValue:

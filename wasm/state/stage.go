@@ -4,6 +4,8 @@ import "bytes"
 
 // Stage is the part of a table that belongs to one stage. It implements abi.State.
 type Stage struct {
+	Counters Counters
+
 	table          *Table
 	values, timers string // key prefixes
 	clockKey       []byte
@@ -23,7 +25,7 @@ func (t *Table) Stage(name string) *Stage {
 	}
 	s := &Stage{
 		table: t, values: prefixOf(name, kindValue), timers: prefixOf(name, kindTimer),
-		clockKey: []byte(prefixOf(name, kindClock)), recordTime: unknown,
+		clockKey: []byte(prefixOf(name, kindClock)), recordTime: unknown, Counters: Counters{table: t, prefix: prefixOf(name, kindCount)},
 	}
 	s.clock = clock{time: unknown, seen: unknown, timerFrom: s.timers, timerAt: unknown}
 	if stored := t.get(s.clockKey); stored != nil {
@@ -42,6 +44,7 @@ func (s *Stage) Begin(timestamp int64) {
 // Undo reverts the changes of the call. Stream time stays, so that the call can be repeated.
 func (s *Stage) Undo() {
 	s.table.revert(s.mark)
+	s.Counters.undo()
 	s.timerFrom, s.timerAt, s.written, s.readTime = s.begun.timerFrom, s.begun.timerAt, 0, false
 }
 
@@ -54,8 +57,12 @@ func (s *Stage) Abort() {
 // Written is the size of the keys and values that the call has changed.
 func (s *Stage) Written() int { return s.written }
 
-// Flush writes stream time to the table. It must follow the last call of a run.
+// Count adds to a metric of the module, if Counters tracks it.
+func (s *Stage) Count(name []byte, delta int64) { s.Counters.add(name, delta) }
+
+// Flush writes stream time and the counters to the table. It must follow the last call of a run.
 func (s *Stage) Flush() {
+	s.Counters.flush()
 	s.recordTime = unknown
 	if now := s.encode(); !bytes.Equal(s.table.get(s.clockKey), now) {
 		s.table.set(s.clockKey, now)

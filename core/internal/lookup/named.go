@@ -57,7 +57,7 @@ func (n *namedRoutes) of(ctx context.Context, image *metadata.Image) []flow.Edge
 	}
 	n.edges = slices.DeleteFunc(flows.Of(image).RoutesToTables(), func(e flow.Edge) bool {
 		d, topic := image.Derivation(e.From.Name), e.To.Name
-		return topic == d.Topic || !slices.ContainsFunc(d.Stages, func(s metadata.Stage) bool {
+		return d.Reads(topic) || !slices.ContainsFunc(d.Stages, func(s metadata.Stage) bool {
 			m := image.Module(s.Module, s.Version)
 			return m != nil && builtin.Name(m.SHA256) == "" && s.MayRoute(topic) && !slices.Contains(s.Tables, topic) &&
 				contains(mention{m.SHA256, topic})

@@ -27,25 +27,30 @@ func (m *Manager) Unforeseen(ctx context.Context, derivation, topic string) (tab
 		if table == topic && slices.Contains(graph.Fillers(table, reader), router) {
 			continue
 		}
-		witnesses := []string{inputOf(graph, reader)} // a reader cannot have missed a row while one of them is empty
-		if reader.Kind == flow.Derivation && len(graph.Writers(topic)) == 0 {
-			witnesses = append(witnesses, topic)
-		}
-		if written, err := m.allWritten(ctx, image, witnesses); written || err != nil {
-			return table, err
+		for _, input := range inputsOf(graph, reader) {
+			witnesses := []string{input} // a reader cannot have missed a row while one of them is empty
+			if reader.Kind == flow.Derivation && len(graph.Writers(topic)) == 0 {
+				witnesses = append(witnesses, topic)
+			}
+			if written, err := m.allWritten(ctx, image, witnesses); written || err != nil {
+				return table, err
+			}
 		}
 	}
 	return "", nil
 }
 
-// inputOf returns the topic whose records a pipeline, view or derivation processes.
-func inputOf(graph *flow.Graph, reader flow.Node) string {
+// inputsOf returns the topics whose records a pipeline, view or derivation processes.
+func inputsOf(graph *flow.Graph, reader flow.Node) (topics []string) {
 	for _, e := range graph.Into(reader) {
 		if e.Kind == flow.Read {
-			return e.From.Name
+			topics = append(topics, e.From.Name)
 		}
 	}
-	return reader.Name
+	if topics == nil {
+		return []string{reader.Name}
+	}
+	return topics
 }
 
 // allWritten reports whether each of some topics has had a record.

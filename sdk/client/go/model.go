@@ -36,6 +36,8 @@ type (
 	Comparison         = api.Comparison
 	View               = api.View
 	DerivationSpec     = api.DerivationSpec
+	DerivationInput    = api.DerivationInput
+	JoinCounts         = api.JoinCounts
 	RecordSkip         = api.RecordSkip
 	RecordPosition     = api.RecordPosition
 	DerivationChange   = api.DerivationChange

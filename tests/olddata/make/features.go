@@ -25,7 +25,7 @@ var (
 		{3, resumedDerivation}, {3, group}, {4, restrictedView}, {5, compactedTopic}, {5, haltedDerivation},
 		{9, statefulDerivation}, {9, allWrites},
 		{10, stageIDs}, {10, watermarks}, {10, pausedAtRecord}, {10, replayMarks},
-		{11, lookupTables}, {15, repartitioned}, {15, grownTable}, {15, skippedRecord},
+		{11, lookupTables}, {15, repartitioned}, {15, grownTable}, {15, skippedRecord}, {16, joinedStreams},
 	}
 	beforeKill = []feature{{9, laterVisits}, {5, queue}, {5, transactions}}
 )

@@ -52,3 +52,14 @@ func skippedRecord(ctx context.Context, c *client.Client) error {
 		createTopic(ctx, c, "appeals-dead"), errorOf(c.PutDerivation(ctx, "picky", spec)),
 		pausesAt(0), errorOf(c.AlterDerivation(ctx, "picky", skip)), pausesAt(1))
 }
+
+// joinedStreams stores a join with one pair, and one order that waits for its payment.
+func joinedStreams(ctx context.Context, c *client.Client) error {
+	spec := client.DerivationSpec{
+		Inputs: []client.DerivationInput{{Topic: "purchases", Key: "value.id"}, {Topic: "receipts", Key: "value.purchase"}},
+		Output: "paid", IdleTimeoutMS: client.IdleTimeoutOff,
+		Stages: []client.Stage{{Module: "join", Config: json.RawMessage(`{"within":"36500d"}`)}},
+	}
+	return errors.Join(createTopic(ctx, c, "purchases", `{"id":1}`, `{"id":2}`), createTopic(ctx, c, "receipts", `{"purchase":1}`),
+		createTopic(ctx, c, "paid"), errorOf(c.PutDerivation(ctx, "match", spec)))
+}

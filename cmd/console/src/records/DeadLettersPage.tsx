@@ -3,6 +3,7 @@ import { RotateCcw } from "lucide-react";
 import { useState } from "react";
 import { path, useApi, type Derivation, type Pipeline, type QueueList, type Topic } from "../api";
 import type { SinkConnector } from "../connectors/types";
+import { sourcesOf } from "../topics/sources";
 import { Button, Field, Loading, TopicHeader, useParam, useSearchParam } from "../ui";
 import { findFormerDeadLetterTopics } from "./former";
 import { RecordBrowser } from "./RecordBrowser";
@@ -19,7 +20,7 @@ function useConfiguredTopics(topic: string): string[] | undefined {
   const writers = [
     ...(pipeline.data?.stages ?? []),
     ...(pipeline.data?.candidate?.stages ?? []),
-    ...(derivations.data?.derivations ?? []).flatMap((d) => (d.topic === topic && d.stages) || []),
+    ...(derivations.data?.derivations ?? []).flatMap((d) => (sourcesOf(d).includes(topic) && d.stages) || []),
     ...(queues.data?.queues ?? []).filter((queue) => queue.topic === topic),
     ...(sinks.data?.sinks ?? []).flatMap((sink) => (sink.reads?.includes(topic) && sink.spec) || []),
   ];

@@ -38,10 +38,12 @@ interface SkipProps {
 function SkipDialog({ deadLetter, onClose, ...current }: SkipProps) {
   // The derivation can pause at another record while the dialog is open. The user has decided about this one.
   const [{ derivation, record }] = useState(current);
-  const { name, topic, version, stages } = derivation;
+  const { name, version, stages } = derivation;
+  const topic = record.topic ?? derivation.topic;
   const [typed, setTyped] = useState(stages?.find((stage) => stage.dead_letter_topic)?.dead_letter_topic ?? "");
   const destination = deadLetter ? typed.trim() : undefined;
   const flags = ["--partition", String(record.partition), "--offset", String(record.offset)];
+  if (record.topic) flags.unshift("--topic", record.topic);
   if (deadLetter) flags.push("--dead-letter-topic", destination || "TOPIC");
 
   async function skip() {

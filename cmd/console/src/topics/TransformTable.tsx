@@ -16,6 +16,7 @@ import {
 } from "../ui";
 import { AccountSummary } from "./Account";
 import { stateHref, TopicLink, workbenchHref } from "./links";
+import { sourcesOf } from "./sources";
 import { kindLabels, ProblemNotices, type NamedTransform } from "./ProblemNotices";
 import { summarize, type Summary } from "./summary";
 
@@ -45,7 +46,12 @@ function Destination({ kind, name, transform }: Row) {
   if ("output" in transform)
     return (
       <>
-        <TopicLink name={transform.topic} /> → <TopicLink name={transform.output} />
+        {sourcesOf(transform).map((name) => (
+          <span key={name}>
+            <TopicLink name={name} />{" "}
+          </span>
+        ))}
+        → <TopicLink name={transform.output} />
       </>
     );
   if (kind === "view") return <Link href={path`/topics/${name}/records`}>Read the view</Link>;

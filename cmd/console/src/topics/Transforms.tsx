@@ -1,6 +1,7 @@
 import { hasStatus, path, useApi, type Derivation, type Pipeline, type Topic, type View } from "../api";
 import { Empty, ErrorNotice, LinkButton, Loading, Notice } from "../ui";
 import { workbenchHref } from "./links";
+import { sourcesOf } from "./sources";
 import { row, TransformTable } from "./TransformTable";
 
 /** The pipeline and views of a topic, and the derivations that read or write it. */
@@ -18,7 +19,7 @@ export function Transforms({ topic: { name, pipeline_version } }: { topic: Topic
     ...(piped && pipeline.data && !forbidden ? [row("pipeline", name, pipeline.data)] : []),
     ...(views.data?.views ?? []).filter((v) => v.topic === name).map((v) => row("view", v.name, v)),
     ...(derivations.data?.derivations ?? [])
-      .filter((d) => d.topic === name || d.output === name)
+      .filter((d) => sourcesOf(d).includes(name) || d.output === name)
       .map((d) => row("derivation", d.name, d)),
   ];
 

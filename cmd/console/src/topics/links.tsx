@@ -11,7 +11,7 @@ export function TopicLink({ name }: { name: string }) {
 }
 
 /** The records page, with one record opened. */
-export function recordHref(topic: string, { partition, offset }: RecordPosition): string {
+export function recordHref(source: string, { topic = source, partition, offset }: RecordPosition): string {
   return path`/topics/${topic}/records?from=offset&partition=${partition}&offset=${offset}&record=${partition}:${offset}`;
 }
 

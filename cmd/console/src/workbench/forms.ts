@@ -106,7 +106,7 @@ export const forms = new Map<string, FormField[]>(
 );
 
 /** These plugins keep state. */
-export const derivationOnly = ["unique", "aggregate"];
+export const derivationOnly = ["unique", "aggregate", "join"];
 
 const isString = (v: unknown) => typeof v === "string";
 const isObject = (v: unknown): v is Record<string, unknown> => typeof v === "object" && v !== null && !Array.isArray(v);

@@ -48,6 +48,9 @@ func (r Redactor) hideFiller(ctx context.Context, text *string) {
 // upstreamHolder matches the upstream partition or producers that stream time waits for.
 var upstreamHolder = regexp.MustCompile(`^(?:(derivation|pipeline) (\S+), |producers of (topic) (\S+)$)`)
 
+// inputName matches the topic that follows the partition of a derivation with several inputs.
+var inputName = regexp.MustCompile(`^(partition \d+) of \S+`)
+
 // hideHolder removes the name of an upstream resource that the caller may not describe.
 func (r Redactor) hideHolder(ctx context.Context, text *string) {
 	m := upstreamHolder.FindStringSubmatch(*text)
@@ -60,6 +63,6 @@ func (r Redactor) hideHolder(ctx context.Context, text *string) {
 	case m[3] != "":
 		*text = "producers of an upstream topic"
 	default:
-		*text = "an upstream " + kind + ", " + (*text)[len(m[0]):]
+		*text = "an upstream " + kind + ", " + inputName.ReplaceAllString((*text)[len(m[0]):], "$1")
 	}
 }

@@ -29,10 +29,10 @@ func hide(message *string, visible bool) {
 // sight is what a caller may see of one transform.
 type sight struct{ stages, records bool }
 
-func (r Redactor) sight(ctx context.Context, of auth.Resource, topic string, stages []api.Stage) sight {
+func (r Redactor) sight(ctx context.Context, of auth.Resource, stages []api.Stage, topics ...string) sight {
 	unread := func(name string) bool { return !r.Permits(ctx, auth.Read, auth.Topic.Named(name)) }
 	s := sight{stages: r.Permits(ctx, auth.DescribeConfigs, of)}
-	s.records = s.stages && !unread(topic) &&
+	s.records = s.stages && !slices.ContainsFunc(topics, unread) &&
 		!slices.ContainsFunc(stages, func(stage api.Stage) bool { return slices.ContainsFunc(stage.Tables, unread) })
 	return s
 }
@@ -69,7 +69,7 @@ func (r Redactor) Pipeline(ctx context.Context, p *api.Pipeline) *api.Pipeline {
 	if p.Candidate != nil {
 		stages = slices.Concat(stages, p.Candidate.Stages)
 	}
-	s := r.sight(ctx, auth.Pipeline.Named(p.Topic), p.Topic, stages)
+	s := r.sight(ctx, auth.Pipeline.Named(p.Topic), stages, p.Topic)
 	s.records = s.records && r.seesInput(ctx, p.Topic)
 	s.apply(&p.Stages, p.Failures)
 	s.account(p.Account)
@@ -103,13 +103,13 @@ func (r Redactor) seesPipelineMessages(ctx context.Context, topic string) bool {
 	for _, replaced := range image.RetiredPipelines(topic) {
 		stages = append(stages, replaced.Stages...)
 	}
-	return r.sight(ctx, auth.Pipeline.Named(topic), topic, shape.Stages(stages)).records && r.seesInput(ctx, topic)
+	return r.sight(ctx, auth.Pipeline.Named(topic), shape.Stages(stages), topic).records && r.seesInput(ctx, topic)
 }
 
 // View redacts v, which may be nil.
 func (r Redactor) View(ctx context.Context, v *api.View) *api.View {
 	if v != nil {
-		s := r.sight(ctx, auth.View.Named(v.Name), v.Topic, v.Stages)
+		s := r.sight(ctx, auth.View.Named(v.Name), v.Stages, v.Topic)
 		s.apply(&v.Stages, v.Failures)
 		s.account(v.Account)
 		hide(&v.Error, s.stages)
@@ -120,10 +120,13 @@ func (r Redactor) View(ctx context.Context, v *api.View) *api.View {
 // Derivation redacts d, which may be nil.
 func (r Redactor) Derivation(ctx context.Context, d *api.Derivation) *api.Derivation {
 	if d != nil {
-		s := r.sight(ctx, auth.Derivation.Named(d.Name), d.Topic, d.Stages)
+		s := r.sight(ctx, auth.Derivation.Named(d.Name), d.Stages, d.Sources()...)
 		s.apply(&d.Stages, d.Failures)
 		if d.Repartition != nil && !s.stages {
 			d.Repartition.By = ""
+		}
+		for n := 0; n < len(d.Inputs) && !s.stages; n++ {
+			d.Inputs[n].Key = ""
 		}
 		hide(&d.PauseReason, s.records)
 		s.account(d.Account)

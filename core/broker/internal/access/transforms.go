@@ -58,7 +58,7 @@ func (t Transforms) Derivation(ctx context.Context, name string, spec api.Deriva
 	if err := t.Allow(ctx, auth.Alter, auth.Derivation.Named(name)); err != nil {
 		return spec, err
 	}
-	if err := t.copy(ctx, spec.Topic, spec.Output); err != nil {
+	if err := t.copy(ctx, spec.Sources(), spec.Output); err != nil {
 		return spec, err
 	}
 	spec.Stages, err = t.routingStages(ctx, spec.Stages)
@@ -89,12 +89,14 @@ func (t Transforms) derive(ctx context.Context, d *metadata.Derivation, to strin
 			return err
 		}
 	}
-	return t.copy(ctx, d.Topic, to)
+	return t.copy(ctx, d.Sources(), to)
 }
 
-func (t Transforms) copy(ctx context.Context, from, to string) error {
-	if err := t.Allow(ctx, auth.Read, auth.Topic.Named(from)); err != nil {
-		return err
+func (t Transforms) copy(ctx context.Context, from []string, to string) error {
+	for _, topic := range from {
+		if err := t.Allow(ctx, auth.Read, auth.Topic.Named(topic)); err != nil {
+			return err
+		}
 	}
 	return t.Allow(ctx, auth.Write, auth.Topic.Named(to))
 }

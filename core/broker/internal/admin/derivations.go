@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -83,13 +84,18 @@ func (svc *Derivations) DerivationCommand(
 		return command, err
 	}
 	stages := shape.StoredStages(spec.Stages)
-	trial := transform.Spec{Name: spec.Topic, Place: abi.PlaceDerivation, Topic: spec.Topic, Output: spec.Output, Stages: stages}
-	if err := svc.Transforms.checkStages(ctx, trial); err != nil {
-		return command, err
-	}
 	command = metadata.PutDerivation{
 		Name: name, Topic: spec.Topic, Output: spec.Output, StartFrom: spec.StartFrom, Stages: stages,
-		Expected: expected, Retire: true, IdleTimeoutMS: spec.IdleTimeoutMS,
+		Expected: expected, Retire: true, IdleTimeoutMS: spec.IdleTimeoutMS, Inputs: shape.StoredInputs(spec.Inputs),
+	}
+	if err := svc.prepareInputs(ctx, &command); err != nil {
+		return command, err
+	}
+	trial := transform.Spec{
+		Name: command.Topic, Place: abi.PlaceDerivation, Topic: command.Topic, Output: spec.Output, Stages: stages, Inputs: command.Inputs,
+	}
+	if err := svc.Transforms.checkStages(ctx, trial); err != nil {
+		return command, err
 	}
 	svc.Changes.SkipLostVersions(ctx)
 	// TableVersion is for transform.Plan.Named.
@@ -107,7 +113,40 @@ func (svc *Derivations) DerivationCommand(
 	if start := spec.StartFrom; start != "" && start != metadata.StartEarliest && start != metadata.StartLatest {
 		command.StartFrom, command.Begin = "", start
 	}
-	return command, nil
+	return command, svc.agreeOnInputs(ctx, command)
+}
+
+// prepareInputs checks the topics of a derivation with several inputs, and makes the first its Topic.
+func (svc *Derivations) prepareInputs(ctx context.Context, c *metadata.PutDerivation) error {
+	if len(c.Inputs) == 0 {
+		return nil
+	}
+	c.Topic = cmp.Or(c.Topic, c.Inputs[0].Topic)
+	if err := c.CheckInputCount(); err != nil {
+		return err
+	}
+	for _, in := range c.Inputs {
+		if err := svc.Transforms.checkUserTopic(ctx, in.Topic); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// agreeOnInputs raises the format version for a command with several inputs, unless the command would be refused.
+func (svc *Derivations) agreeOnInputs(ctx context.Context, c metadata.PutDerivation) error {
+	if len(c.Inputs) == 0 || svc.Meta.Image().AgreedVersion() >= metadata.InputsVersion {
+		return nil
+	}
+	if _, _, err := metadata.Apply(svc.Transforms.Loader.Image(), metadata.Entry{At: time.Now(), Command: c}); err != nil {
+		return err
+	}
+	agreed, err := svc.Changes.AgreeUnlessHeld(ctx, metadata.InputsVersion)
+	if err == nil && !agreed {
+		return errcode.New(errcode.UnsupportedVersion, "derivation %s has several inputs, which needs format version %d; "+
+			"upgrade all brokers and finalize the upgrade", c.Name, metadata.InputsVersion)
+	}
+	return err
 }
 
 // AlterDerivation implements broker.Broker.AlterDerivation.
@@ -170,9 +209,14 @@ func (svc *Derivations) awaitBegun(ctx context.Context, d *metadata.Derivation) 
 	ctx, cancel := context.WithTimeout(ctx, svc.DerivationWait)
 	defer cancel()
 	defer context.AfterFunc(svc.Lifetime, cancel)()
-	err := svc.Manager.AwaitBegun(ctx, d.ID)
-	if err == nil {
-		_, err = svc.askDerived(ctx, d.ID, true)
+	var err error
+	for _, head := range d.Heads() {
+		if err = svc.Manager.AwaitBegun(ctx, head.ID); err == nil {
+			_, err = svc.askDerived(ctx, head.ID, true)
+		}
+		if err != nil {
+			break
+		}
 	}
 	switch {
 	case err == nil || ctx.Err() == nil:
@@ -245,10 +289,17 @@ func (svc *Derivations) DeleteDerivation(ctx context.Context, name string, expec
 func (svc *Derivations) describeDerivation(ctx context.Context, m *metadata.Derivation) api.Derivation {
 	info, image := shape.Derivation(m), svc.Meta.Image()
 	if pause, ok := derive.PauseOf(m); ok {
-		info.PausedRecord = &api.RecordPosition{Partition: pause.Partition, Offset: pause.Offset}
+		info.PausedRecord = &api.RecordPosition{Topic: pause.Topic, Partition: pause.Partition, Offset: pause.Offset}
 	}
 	var stages shape.StageReport
-	info.Progress, _ = svc.describeStep(ctx, m.ID, &stages)
+	info.Progress = []api.DerivationProgress{}
+	for _, head := range m.Heads() {
+		progress, _ := svc.describeStep(ctx, head.ID, &stages)
+		for i := 0; i < len(progress) && len(m.Inputs) > 0; i++ {
+			progress[i].Topic = head.Topic
+		}
+		info.Progress = append(info.Progress, progress...)
+	}
 	if s := m.Shuffle; s != nil && image.Topic(s.Topic()) != nil {
 		tail, led := svc.describeStep(ctx, s.ID, &stages)
 		addTail(&info, s, image.Topic(s.Topic()).Partitions, led, tail)

@@ -25,15 +25,16 @@ func (svc *Topics) groupings(image *metadata.Image) groupings {
 type analysis struct {
 	metadata.Grouping
 	groups  metadata.Grouping // as it would be without shuffle.Order
+	stages  []shuffle.Stage
 	certain bool
 	// needsFlow means that the stages are exact only under metadata.FlowVersion: they keep state, whose timers and groups
 	// depend on other steps, read tables, place records by a new key, or may compute a route that a join must wait for.
 	needsFlow bool
 }
 
-// analyze takes resolved stages that read a topic and write to an output.
+// analyze takes resolved stages that read some sources and write to an output.
 func (g groupings) analyze(
-	ctx context.Context, topic, output string, stages []metadata.Stage, stateful func(metadata.Stage) bool,
+	ctx context.Context, sources []string, output string, stages []metadata.Stage, stateful func(metadata.Stage) bool,
 ) (a analysis, _ error) {
 	described, err := g.Loader.ShuffleStages(ctx, g.Image, stages)
 	if err != nil {
@@ -42,11 +43,11 @@ func (g groupings) analyze(
 	for i := range described {
 		described[i].Stateful, described[i].RoutesRows = stateful(stages[i]), g.routesRows(stages[i], described[i].Plugin, output)
 	}
-	a.Grouping, a.certain = shuffle.Analyze(described, g.Scattered(ctx, topic))
-	a.groups = a.Grouping
-	if from, to := g.Image.Topic(topic), g.Image.Topic(output); shuffle.PassesRows(described) {
-		order, ok := shuffle.Order(described, to != nil && to.Compacted(), g.Merged(ctx, topic))
-		if ok && (!a.Stateful || order.Merged || from != nil && from.Partitions > 1) {
+	a.Grouping, a.certain = shuffle.Analyze(described, g.Scattered(ctx, sources[0]))
+	a.groups, a.stages = a.Grouping, described
+	if to := g.Image.Topic(output); shuffle.PassesRows(described) {
+		order, ok := shuffle.Order(described, to != nil && to.Compacted(), g.anyMerged(ctx, sources))
+		if ok && (!a.Stateful || order.Merged || g.Spread(sources)) {
 			a.Grouping = order
 		}
 	}
@@ -73,7 +74,7 @@ func (g groupings) routesRows(s metadata.Stage, plugin, output string) bool {
 // stored analyzes the current version of a derivation.
 func (g groupings) stored(ctx context.Context, d *metadata.Derivation) (analysis, error) {
 	predatesIDs := d.KeepsState(g.Image) && !slices.ContainsFunc(d.Stages, func(s metadata.Stage) bool { return s.StateName != "" })
-	return g.analyze(ctx, d.Topic, d.Output, d.Stages, func(s metadata.Stage) bool {
+	return g.analyze(ctx, d.Sources(), d.Output, d.Stages, func(s metadata.Stage) bool {
 		if !predatesIDs {
 			return s.StateName != ""
 		}
@@ -98,7 +99,17 @@ func (g groupings) split(ctx context.Context, d *metadata.Derivation) (may, cert
 
 // mixesRows reports whether the rows of one new key can reach a derivation's outputs from several partitions.
 func (g groupings) mixesRows(ctx context.Context, d *metadata.Derivation) bool {
-	return g.Rekeys(ctx, d.Stages) && g.Image.Topic(d.Topic).Partitions > 1 || g.Merged(ctx, d.Topic)
+	return g.Rekeys(ctx, d.Stages) && g.Spread(d.Sources()) || g.anyMerged(ctx, d.Sources())
+}
+
+func (g groupings) anyMerged(ctx context.Context, topics []string) bool {
+	return slices.ContainsFunc(topics, func(topic string) bool { return g.Merged(ctx, topic) })
+}
+
+// refuseUnorderedInputs is the error for a derivation with several inputs that would need metadata.Grouping.Orders.
+func refuseUnorderedInputs(derivation string) error {
+	return errcode.New(errcode.InvalidPipeline, "derivation %s has several inputs, so it cannot put rows with new keys in order "+
+		"for a compacted topic; let it write to a topic that is not compacted, and derive the table from that", derivation)
 }
 
 // unordered reports whether a derivation lacks the repartitioning that its rows need.
@@ -152,11 +163,17 @@ func (svc *Derivations) group(ctx context.Context, c *metadata.PutDerivation) er
 			return err
 		}
 	}
-	a, err := g.analyze(ctx, c.Topic, c.Output, stages, func(s metadata.Stage) bool {
+	a, err := g.analyze(ctx, c.Sources(), c.Output, stages, func(s metadata.Stage) bool {
 		return slices.Contains(stateful, metadata.ModuleRef(s.Module, s.Version))
 	})
 	if err != nil {
 		return err
+	}
+	if err := shuffle.CheckInputs(a.stages, c.Inputs); err != nil {
+		return errcode.New(errcode.InvalidPipeline, "derivation %s: %w", c.Name, err)
+	}
+	if a.Orders && len(c.Inputs) > 0 {
+		return refuseUnorderedInputs(c.Name)
 	}
 	if a.Stateful && g.unordered(ctx, old) && old.KeepsState(g.Image) && (old.Shuffle == nil || old.Shuffle.By != a.By) {
 		a.Grouping = a.groups // the state cannot move; warning reports the order

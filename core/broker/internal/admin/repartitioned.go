@@ -76,19 +76,18 @@ func (ds *drains) settle(ctx context.Context, svc *Derivations, steps []metadata
 	ds.ends = map[drainKey]map[int32]int64{}
 	for _, s := range steps {
 		step := image.DerivationByID(s.ID)
-		if step == nil || step.IsTail() {
+		if step == nil || step.ID != step.Declared().ID {
 			continue
 		}
 		d := step.Declared()
-		if d.Shuffle == nil {
+		if step.Step == nil {
 			settled = append(settled, s)
 			continue
 		}
-		at := slices.IndexFunc(steps, func(tail metadata.SettleDerivation) bool { return tail.ID == d.Shuffle.ID && tail.Version == s.Version })
-		if at < 0 || d.Version != s.Version {
+		var reported bool
+		if s.Keep, reported = keptBySteps(d, steps); !reported {
 			continue
 		}
-		s.Keep = slices.Concat(s.Keep, steps[at].Keep)
 		if slices.ContainsFunc(d.Retired, func(r metadata.Revision) bool { return r.Shuffle != nil && r.Shuffle.Head != d.Shuffle.Head }) {
 			key := drainKey{d.Shuffle.ID, d.Version}
 			if ds.ends[key] = known[key]; len(s.Keep) > 0 || !ds.drained(ctx, svc, d, key) {
@@ -100,6 +99,18 @@ func (ds *drains) settle(ctx context.Context, svc *Derivations, steps []metadata
 		}
 	}
 	return settled
+}
+
+// keptBySteps returns the replaced versions that any step of a derivation needs, and false unless all run the current one.
+func keptBySteps(d *metadata.Derivation, reports []metadata.SettleDerivation) (keep []uint64, _ bool) {
+	for _, step := range d.Steps() {
+		at := slices.IndexFunc(reports, func(r metadata.SettleDerivation) bool { return r.ID == step.ID && r.Version == d.Version })
+		if at < 0 {
+			return nil, false
+		}
+		keep = append(keep, reports[at].Keep...)
+	}
+	return keep, true
 }
 
 // drained reports whether the tail has deleted the records that replaced heads have written.

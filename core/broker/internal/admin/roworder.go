@@ -36,6 +36,9 @@ func (o RowOrder) Prepare(ctx context.Context, c metadata.Command) (metadata.Com
 		if !after.unordered(ctx, d) || before.unordered(ctx, old) {
 			continue
 		}
+		if len(d.Inputs) > 0 {
+			return nil, refuseUnorderedInputs(d.Name)
+		}
 		a, err := after.stored(ctx, d)
 		if err != nil {
 			return nil, err

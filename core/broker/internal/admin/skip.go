@@ -28,12 +28,17 @@ func (svc *Derivations) skip(ctx context.Context, name string, change api.Deriva
 	if d == nil {
 		return nil, remedy.ListDerivations.New(errcode.UnknownDerivation, "there is no derivation %q", name)
 	}
+	if len(d.Inputs) == 0 && s.Topic == d.Topic {
+		s = &api.RecordSkip{Partition: s.Partition, Offset: s.Offset, DeadLetterTopic: s.DeadLetterTopic}
+	}
 	if err := checkSkip(d, s); err != nil {
 		return nil, err
 	}
 	_, err := svc.alter(ctx, metadata.AlterDerivation{
 		Name: name, Paused: new(false), Expected: expected, Resumed: d.Resumed,
-		Skip: &metadata.Skip{Partition: s.Partition, Offset: s.Offset, Version: d.Version, DeadLetterTopic: s.DeadLetterTopic},
+		Skip: &metadata.Skip{
+			Topic: s.Topic, Partition: s.Partition, Offset: s.Offset, Version: d.Version, DeadLetterTopic: s.DeadLetterTopic,
+		},
 	})
 	if err != nil {
 		return nil, err
@@ -47,17 +52,19 @@ func checkSkip(d *metadata.Derivation, s *api.RecordSkip) error {
 		return errcode.New(errcode.InvalidRequest, "derivation %s "+format, append([]any{d.Name}, args...)...)
 	}
 	pause, atRecord := derive.PauseOf(d)
-	named := atRecord && pause.Partition == s.Partition && pause.Offset == s.Offset
+	named := atRecord && pause.Topic == s.Topic && pause.Partition == s.Partition && pause.Offset == s.Offset
 	switch {
 	case named && !pause.InStage && s.DeadLetterTopic != "":
 		return refuse("has paused at its repartitioning, where no stage can write a dead letter; skip the record without a dead-letter topic")
 	case named:
 		return nil
-	case slices.ContainsFunc(d.Skips, func(k metadata.Skip) bool { return k.Partition == s.Partition && k.Offset == s.Offset }):
-		return refuse("was already told to skip offset %d of partition %d; nothing was changed", s.Offset, s.Partition)
+	case slices.ContainsFunc(d.Skips, func(k metadata.Skip) bool { return k.Names(s.Topic, s.Partition, s.Offset) }):
+		return refuse("was already told to skip offset %d of %s; nothing was changed", s.Offset, api.PartitionName(s.Topic, s.Partition))
+	case atRecord && s.Topic == "" && pause.Topic != "":
+		return refuse("has several inputs; also give the topic of the record, %s", pause.Topic)
 	case atRecord:
-		return refuse("has paused at offset %d of partition %d, not at offset %d of partition %d; only that record can be skipped",
-			pause.Offset, pause.Partition, s.Offset, s.Partition)
+		return refuse("has paused at offset %d of %s, not at offset %d of %.300s; only that record can be skipped",
+			pause.Offset, api.PartitionName(pause.Topic, pause.Partition), s.Offset, api.PartitionName(s.Topic, s.Partition))
 	case d.Halted != "":
 		return refuse("has not paused at a single record, so there is none to skip; the reason of its pause has the remedy")
 	}

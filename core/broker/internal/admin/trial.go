@@ -22,6 +22,7 @@ type TrialSpec struct {
 	Topic  string // the source
 	Output string // the topic or view of the records that the stage does not route
 	Stage  metadata.Stage
+	Inputs []metadata.Input // as in transform.Spec
 	// First means that the input comes from Topic, and Last that the output goes to Output.
 	First, Last bool
 	Held        bool // records do not advance stream time, as in a source that derivations write to
@@ -58,7 +59,7 @@ func (svc *Modules) OpenTrial(ctx context.Context, spec TrialSpec) (*Trial, erro
 func (svc *Modules) openTrial(ctx context.Context, loader *transform.Loader, spec TrialSpec, authorized bool) (*Trial, error) {
 	p, err := loader.Try(ctx, transform.Spec{
 		Name: spec.Name, Place: spec.Place, Topic: spec.Topic, Output: spec.Output, Trial: true, Stages: []metadata.Stage{spec.Stage},
-		Authorized: authorized, Pinned: authorized,
+		Authorized: authorized, Pinned: authorized, Inputs: spec.Inputs,
 	})
 	if err != nil {
 		return nil, err

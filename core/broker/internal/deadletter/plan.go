@@ -44,12 +44,12 @@ func derivationsOf(image *metadata.Image, l letter, deadLetterTopic string) []*m
 	if l.cause.Kind != api.DeadLetterOfDerivation {
 		return nil
 	}
-	if d := image.Derivation(l.cause.Derivation); d != nil && d.Topic == l.cause.Topic {
+	if d := image.Derivation(l.cause.Derivation); d != nil && d.Reads(l.cause.Topic) {
 		return []*metadata.Derivation{d}
 	}
 	writes := func(s metadata.Stage) bool { return s.DeadLetterTopic == deadLetterTopic }
 	return slices.DeleteFunc(image.Derivations(), func(d *metadata.Derivation) bool {
-		return d.Topic != l.cause.Topic || l.cause.Derivation != "" || !slices.ContainsFunc(d.Stages, writes)
+		return !d.Reads(l.cause.Topic) || l.cause.Derivation != "" || !slices.ContainsFunc(d.Stages, writes)
 	})
 }
 
@@ -64,7 +64,7 @@ func (r *replay) route(image *metadata.Image, l letter, origins []*metadata.Deri
 		}
 		if to.derivation != nil {
 			return to, refuse("the dead letter does not name its derivation, and several derivations of %q match; "+
-				"replay it to the source with from_stage (--from-stage), or use wasmill derive replay", d.Topic)
+				"replay it to the source with from_stage (--from-stage), or use wasmill derive replay", l.cause.Topic)
 		}
 		to.derivation, name = d, d.Output
 	}
@@ -122,22 +122,24 @@ func (r *replay) planDerivation(ctx context.Context, l letter, to route, write *
 	if write.From, err = r.firstStage(l, d.Stages, true); err != nil {
 		return refuse("derivation %q: %w; replay it to %q and %s", d.Name, err, d.Output, chooseStage)
 	}
-	p := r.loaded[d.ID]
+	head := d.Heads()[slices.Index(d.Sources(), l.cause.Topic)]
+	p := r.loaded[head.ID]
 	if p.Version() != d.Version {
 		p.Release()
 		p = r.Writer.Loader.Load(ctx, transform.Spec{
-			Name: d.Name, Version: d.Version, Place: abi.PlaceDerivation, Topic: d.Topic, Output: d.Output, Stages: d.Stages,
+			Name: d.Name, Version: d.Version, Place: abi.PlaceDerivation, Topic: head.Topic, Output: d.Output, Stages: d.Stages,
+			Inputs: d.Inputs,
 		})
-		r.loaded[d.ID] = p
+		r.loaded[head.ID] = p
 	}
 	by := p.Partitioning()
-	regrouped := d.Shuffle != nil && (by == nil || !by.KeepsPlaces || d.Shuffle.Orders(d.Stages))
+	regrouped := len(d.Inputs) > 0 || d.Shuffle != nil && (by == nil || !by.KeepsPlaces || d.Shuffle.Orders(d.Stages))
 	if l.Key != nil && (regrouped || by != nil && by.Rekeys) {
 		write.Partition = record.PartitionForKey(l.Key, to.topic.Partitions)
 	}
 	write.Stages = len(d.Stages)
 	write.Derived = &produce.Derived{
-		Pipeline: p, Topic: d.Topic, Partition: l.cause.Partition, Offset: l.cause.Offset, Rekeyed: l.rekeyed,
+		Pipeline: p, Topic: head.Topic, Partition: l.cause.Partition, Offset: l.cause.Offset, Rekeyed: l.rekeyed,
 	}
 	return nil
 }

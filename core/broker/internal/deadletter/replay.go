@@ -168,8 +168,8 @@ func (r *replay) replayed(ctx context.Context, l letter, to route, origins []*me
 	done, err := r.marks.destinations(ctx, l.offset)
 	same := []string{to.topic.Name}
 	for _, d := range origins {
-		if to.topic.Name == d.Topic || to.topic.Name == d.Output {
-			same = append(same, d.Topic, d.Output)
+		if d.Reads(to.topic.Name) || to.topic.Name == d.Output {
+			same = append(append(same, d.Sources()...), d.Output)
 		}
 	}
 	return slices.ContainsFunc(done, func(topic string) bool { return slices.Contains(same, topic) }), err

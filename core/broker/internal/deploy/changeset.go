@@ -165,6 +165,12 @@ func (v version) topicOf(n flow.Node) *metadata.Topic {
 	if n.Kind == tail {
 		return v.Topic(v.Derivation(n.Name).Shuffle.Topic())
 	}
+	if topic, ok := inputOf(n); ok {
+		return v.Topic(topic)
+	}
+	if d := v.Derivation(n.Name); n.Kind == flow.Derivation && d != nil {
+		return v.Topic(d.Topic)
+	}
 	for _, e := range v.graph.Into(n) {
 		if e.Kind == flow.Read && e.From.Kind == flow.View {
 			return v.topicOf(e.From)
@@ -211,10 +217,10 @@ func (v version) plugin(s metadata.Stage) string {
 
 // stepOf returns the step that a node belongs to.
 func stepOf(n flow.Node) flow.Node {
-	switch n.Kind {
-	case flow.Pipeline:
+	switch _, isInput := inputOf(n); {
+	case n.Kind == flow.Pipeline:
 		return flow.Topic.Named(n.Name)
-	case tail:
+	case n.Kind == tail || isInput:
 		return flow.Derivation.Named(n.Name)
 	}
 	return n

@@ -112,6 +112,7 @@ func (w *switchover) stopWriters(ctx, limited context.Context, steps []flow.Node
 	if err := w.hold(ctx, readers); err != nil {
 		return err
 	}
+	readers = before.withInputs(readers...)
 	err := w.await(limited, readers, "has not finished the records that it has begun", func(n flow.Node, r report) (left int64, problem string) {
 		if r.Delivers {
 			return 1, ""

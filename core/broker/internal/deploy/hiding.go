@@ -23,7 +23,7 @@ var (
 	pureFilters = []string{"filter", "sample"}
 	filters     = []string{"filter", "cel", "validate", "sample", "lookup"}
 	// reshapers decide which fields the later stages find.
-	reshapers = []string{"rename", "cast", "unwrap", "split", "convert"}
+	reshapers = []string{"rename", "cast", "unwrap", "split", "convert", "join"}
 )
 
 // effect is the part of a stage that decides its output. Two releases of a built-in plugin count as equal.

@@ -40,11 +40,11 @@ func (s *changeset) inputsOf(n flow.Node) (topics []*metadata.Topic) {
 	if n.Kind == flow.Topic {
 		for _, e := range flows.Of(s.before.Image).Into(flow.Pipeline.Named(n.Name)) {
 			if e.Writes() && isReader(e.From) {
-				topics = append(topics, s.before.topicOf(e.From))
+				topics = append(topics, s.before.topicsOf(e.From)...)
 			}
 		}
-	} else if t := s.after.topicOf(n); t != nil && !s.after.readsView(n) { // a sink gets no more than its view shows
-		topics = append(topics, t)
+	} else if !s.after.readsView(n) { // a sink gets no more than its view shows
+		topics = s.after.topicsOf(n)
 	}
 	return topics
 }
@@ -160,17 +160,22 @@ func (s unmaskedSearch) drainWriters(ctx context.Context, topic string) error {
 
 // drainReader waits until a derivation or sink has processed those records.
 func (s unmaskedSearch) drainReader(ctx context.Context, n flow.Node) error {
-	source := s.set.before.topicOf(n)
-	ends, err := s.ends(ctx, source.Name)
-	if ends == nil || err != nil {
-		return err
+	drained := false
+	for _, head := range s.set.before.withInputs(n) {
+		source := s.set.before.topicOf(head)
+		ends, err := s.ends(ctx, source.Name)
+		if ends != nil && err == nil {
+			s.goals[head] = make([]int64, source.Partitions) // later partitions have none
+			copy(s.goals[head], ends)
+			drained, err = true, s.reachGoals(ctx, []flow.Node{head})
+			delete(s.goals, head)
+		}
+		if err != nil {
+			return err
+		}
 	}
-	s.goals[n] = make([]int64, source.Partitions) // later partitions have none
-	copy(s.goals[n], ends)
-	err = s.reachGoals(ctx, []flow.Node{n})
-	delete(s.goals, n)
-	if err != nil {
-		return err
+	if !drained {
+		return nil
 	}
 	return s.reachEnds(ctx, s.set.before.tailsOf([]flow.Node{n}))
 }

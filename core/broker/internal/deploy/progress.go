@@ -43,10 +43,8 @@ func (s *Service) localReports(ctx context.Context, queries []query) []report {
 	for i, q := range queries {
 		n, r := q.Step, &reports[i]
 		r.Partitions = map[int32]derive.Drain{}
-		if d := image.Derivation(n.Name); n.Kind == flow.Derivation && d != nil {
-			r.Partitions = s.Derivations.Manager.Drains(d.ID)
-		} else if n.Kind == tail && d != nil && d.Shuffle != nil {
-			r.Partitions = s.Derivations.Manager.Drains(d.Shuffle.ID)
+		if id, ok := (version{Image: image}).stepID(n); ok {
+			r.Partitions = s.Derivations.Manager.Drains(id)
 		} else if c := (metadata.Connectors{Image: image}).Get(string(n.Kind), n.Name); n.Kind == flow.Sink && c != nil {
 			r.Delivers = s.Sinks.Runs(c.ID)
 			for _, p := range s.Sinks.Flush(ctx, c, q.Goal) {

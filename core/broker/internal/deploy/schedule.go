@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // round is a set of steps of which none feeds another. All are drained, and then all are held.
@@ -70,9 +71,12 @@ func (p *scheduler) choose(n flow.Node, c change) {
 
 // succeeded reports whether a changed or new step may take over the records of a deleted one, but not its backlog.
 func (p *scheduler) succeeded(deleted flow.Node) bool {
-	source := p.before.topicOf(deleted)
+	sources := p.before.topicsOf(deleted)
+	wasRead := func(t *metadata.Topic) bool {
+		return slices.ContainsFunc(sources, func(source *metadata.Topic) bool { return source.ID == t.ID })
+	}
 	for n, c := range p.changes {
-		if t := p.after.topicOf(n); isReader(n) && t != nil && t.ID == source.ID && !c.tuned && !c.fromPast {
+		if isReader(n) && slices.ContainsFunc(p.after.topicsOf(n), wasRead) && !c.tuned && !c.fromPast {
 			return true
 		}
 	}

@@ -89,7 +89,7 @@ func (w *rewrite) replacesAnother(added flow.Node, steps []flow.Node) bool {
 	d := w.after.Derivation(added.Name)
 	replaces := func(n flow.Node) bool {
 		old := w.before.Derivation(n.Name)
-		return n.Kind == flow.Derivation && w.deletes(n) && old.Topic == d.Topic && old.Output == d.Output
+		return n.Kind == flow.Derivation && w.deletes(n) && slices.Equal(old.Sources(), d.Sources()) && old.Output == d.Output
 	}
 	return !replaces(w.step) && slices.ContainsFunc(steps, replaces)
 }
@@ -107,7 +107,7 @@ func (v version) guardsAll(topic flow.Node) bool {
 // emitsState reports whether a step may write parts of records that it has processed earlier.
 func (v version) emitsState(n flow.Node) bool {
 	return slices.ContainsFunc(v.stages(n), func(s metadata.Stage) bool {
-		return v.plugin(s) == "aggregate" || v.plugin(s) == "" && s.StateName != ""
+		return v.plugin(s) == "aggregate" || v.plugin(s) == "join" || v.plugin(s) == "" && s.StateName != ""
 	})
 }
 
@@ -119,7 +119,8 @@ func (w *rewrite) exposureAt(reader flow.Node) exposure {
 	}
 	old, now := w.before.effects(reader), w.after.effects(reader)
 	// A sink on a view gets no more than the view shows.
-	direct := source != nil && w.written[flow.Topic.Named(source.Name)] && (reader.Kind == flow.View || c.fromPast && !w.after.readsView(reader))
+	written := slices.ContainsFunc(w.after.topicsOf(reader), func(t *metadata.Topic) bool { return w.written[flow.Topic.Named(t.Name)] })
+	direct := written && (reader.Kind == flow.View || c.fromPast && !w.after.readsView(reader))
 	hiders, relevant := concealers, func(e effect) bool { return len(e.tables) > 0 }
 	if direct {
 		hiders, relevant = slices.Concat(concealers, filters), func(e effect) bool { return !slices.Contains(redactors, e.plugin) }
@@ -185,8 +186,11 @@ func overlaps(a, b []string) bool {
 // replacedBy returns the stages of the deleted steps at or below the source of a new reader, and those of the reader and
 // of the new steps below it.
 func (w *rewrite) replacedBy(reader flow.Node) (replaced, replacing effects) {
-	source := flow.Topic.Named(w.after.topicOf(reader).Name)
-	for _, n := range w.before.graph.Downstream(flow.Carries, source) {
+	var sources []flow.Node
+	for _, t := range w.after.topicsOf(reader) {
+		sources = append(sources, flow.Topic.Named(t.Name))
+	}
+	for _, n := range w.before.graph.Downstream(flow.Carries, sources...) {
 		if (n.Kind == flow.View) == (reader.Kind == flow.View) && w.before.topicOf(n) != nil && w.after.topicOf(n) == nil {
 			replaced = append(replaced, w.before.effects(n)...)
 		}
@@ -211,7 +215,7 @@ func (w *rewrite) topicsAbove(reader flow.Node) (topics []*metadata.Topic) {
 		}
 	}
 	if w.step.Kind == flow.Derivation && w.before.emitsState(w.step) {
-		topics = append(topics, w.before.topicOf(w.step))
+		topics = append(topics, w.before.topicsOf(w.step)...)
 	}
 	return topics
 }

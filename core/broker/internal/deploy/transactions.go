@@ -28,7 +28,9 @@ func (w *switchover) awaitTransactions(ctx context.Context, steps []flow.Node) e
 // drainsBelow reports whether a step that must be drained reads a topic itself.
 func (w *switchover) drainsBelow(topic flow.Node) bool {
 	return slices.ContainsFunc(w.rounds, func(r round) bool {
-		return slices.ContainsFunc(r.drain, func(n flow.Node) bool { return !w.allowed(n) && w.set.before.topicOf(n).Name == topic.Name })
+		return slices.ContainsFunc(w.set.before.withInputs(r.drain...), func(n flow.Node) bool {
+			return !w.allowed(n) && w.set.before.topicOf(n).Name == topic.Name
+		})
 	})
 }
 

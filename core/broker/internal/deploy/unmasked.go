@@ -144,12 +144,13 @@ func (w *switchover) laggingTopics(ctx context.Context) map[flow.Node]bool {
 	for _, topic := range slices.Sorted(maps.Keys(w.set.guards)) {
 		topics = append(topics, flow.Topic.Named(topic))
 	}
+	guarded := func(t *metadata.Topic) bool { return w.set.guards[t.Name] != nil }
 	for _, n := range before.graph.Upstream(flow.Carries, topics...) {
-		if !isReader(n) || lagging[n] || w.set.guards[before.topicOf(n).Name] == nil {
+		if !isReader(n) || lagging[n] || !slices.ContainsFunc(before.topicsOf(n), guarded) {
 			continue
 		}
 		drained := slices.ContainsFunc(w.rounds, func(r round) bool { return slices.Contains(r.drain, n) })
-		if !drained && w.drain(ctx, []flow.Node{n}) != nil || w.skips(n) {
+		if !drained && w.drain(ctx, []flow.Node{n}) != nil || slices.ContainsFunc(before.withInputs(n), w.skips) {
 			maps.Copy(lagging, before.reached(n))
 		}
 	}
@@ -159,7 +160,8 @@ func (w *switchover) laggingTopics(ctx context.Context) map[flow.Node]bool {
 // CheckStart refuses to start a derivation of an image at records that it could expose. The proposal reports a missing derivation
 // and an invalid start.
 func (s *Service) CheckStart(ctx context.Context, image *metadata.Image, derivation, start string) error {
-	if d := image.Derivation(derivation); d == nil || len(image.Topic(d.Topic).Unmasked) == 0 {
+	hasUnmasked := func(topic string) bool { return len(image.Topic(topic).Unmasked) > 0 }
+	if d := image.Derivation(derivation); d == nil || !slices.ContainsFunc(d.Sources(), hasUnmasked) {
 		return nil
 	}
 	problem, err := s.exposureFrom(ctx, version{image, flows.Of(image)}, derivation, start)
@@ -192,16 +194,20 @@ func (s *Service) exposureFrom(ctx context.Context, v version, derivation, posit
 	if invalid != nil || start.Latest {
 		return "", nil
 	}
-	n, source := flow.Derivation.Named(derivation), v.Topic(v.Derivation(derivation).Topic)
-	for _, u := range slices.Backward(source.Unmasked) { // the first one has the highest ends
-		at := slices.IndexFunc(u.Guards, func(g metadata.Guard) bool { return v.bypasses(n, g) })
-		if at < 0 {
-			continue
+	n := flow.Derivation.Named(derivation)
+	for _, source := range v.topicsOf(n) {
+		for _, u := range slices.Backward(source.Unmasked) { // the first one has the highest ends
+			at := slices.IndexFunc(u.Guards, func(g metadata.Guard) bool { return v.bypasses(n, g) })
+			if at < 0 {
+				continue
+			}
+			if reads, err := s.startsBefore(ctx, source, start, u.Ends); err != nil {
+				return "", err
+			} else if reads {
+				return unmaskedProblem(n, source, u.Guards[at].Rule, u.Ends), nil
+			}
+			break
 		}
-		if reads, err := s.startsBefore(ctx, source, start, u.Ends); !reads {
-			return "", err
-		}
-		return unmaskedProblem(n, source, u.Guards[at].Rule, u.Ends), nil
 	}
 	return "", nil
 }

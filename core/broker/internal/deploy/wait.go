@@ -28,6 +28,7 @@ func (w *switchover) drain(ctx context.Context, steps []flow.Node) error {
 
 func (w *switchover) reachEnds(ctx context.Context, steps []flow.Node) error {
 	defer clear(w.goals)
+	steps = w.set.before.withInputs(steps...)
 	for _, n := range steps {
 		var err error
 		if w.skips(n) {
@@ -65,7 +66,9 @@ func (w *switchover) reachGoals(ctx context.Context, steps []flow.Node) error {
 
 // awaitStopped waits until held derivations and sinks have finished the records that they had begun.
 func (w *switchover) awaitStopped(ctx context.Context, steps []flow.Node) error {
-	steps = slices.DeleteFunc(slices.Clone(steps), func(n flow.Node) bool { return !isReader(stepOf(n)) || !w.set.changes[stepOf(n)].existed })
+	steps = slices.DeleteFunc(w.set.before.withInputs(steps...), func(n flow.Node) bool {
+		return !isReader(stepOf(n)) || !w.set.changes[stepOf(n)].existed
+	})
 	return w.await(ctx, steps, "has not finished the records that it has begun", func(n flow.Node, r report) (left int64, problem string) {
 		if r.Delivers {
 			return 1, ""

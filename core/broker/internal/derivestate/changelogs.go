@@ -58,7 +58,7 @@ func (c *Changelogs) create(ctx context.Context, name string, config map[string]
 		return errcode.New(errcode.UnsupportedVersion, "state needs format version %d; upgrade all brokers", metadata.StateVersion)
 	case log == nil:
 		err = c.Topics.Create(ctx, api.TopicSpec{
-			Name: name, Partitions: source.Partitions, Replication: c.replication(image, source), Config: config,
+			Name: name, Partitions: source.Partitions, Replication: c.replication(image, source.Replication), Config: config,
 		})
 	case log.Partitions <= number:
 		replicas := placement.Places(image, c.Topics.Directory.Unavailable(), log, source.Partitions-log.Partitions, log.Replication)
@@ -72,8 +72,8 @@ func (c *Changelogs) create(ctx context.Context, name string, config map[string]
 }
 
 // replication follows the source, as far as brokers are available.
-func (c *Changelogs) replication(image *metadata.Image, source *metadata.Topic) int16 {
-	return min(max(source.Replication, int16(c.Topics.MinReplication)), admin.Accepting(image))
+func (c *Changelogs) replication(image *metadata.Image, ofSource int16) int16 {
+	return min(max(ofSource, int16(c.Topics.MinReplication)), admin.Accepting(image))
 }
 
 // Open implements derive.Changelogs.
@@ -149,7 +149,7 @@ func (c *Changelogs) change(image *metadata.Image, log *metadata.Topic) metadata
 	if d == nil {
 		return metadata.DeleteTopic{Name: log.Name}
 	}
-	if wanted := c.replication(image, image.Topic(d.Declared().Topic)); wanted > 0 && wanted != log.Replication {
+	if wanted := c.replication(image, d.Declared().Replication(image)); wanted > 0 && wanted != log.Replication {
 		return metadata.AlterTopic{Name: log.Name, Replication: wanted}
 	}
 	return nil

@@ -118,7 +118,7 @@ func (k *check) runChain(ctx context.Context, spec transform.Spec, input []batch
 	for i, configured := range spec.Stages {
 		trial, err := k.Modules.OpenTrial(ctx, admin.TrialSpec{
 			Name: spec.Name, Place: spec.Place, Topic: spec.Topic, Output: cmp.Or(spec.Output, spec.Topic), Stage: configured,
-			First: i == 0, Last: i == len(spec.Stages)-1, Held: held,
+			First: i == 0, Last: i == len(spec.Stages)-1, Held: held || len(spec.Inputs) > 0, Inputs: spec.Inputs,
 		})
 		if err != nil {
 			return stages, err

@@ -69,7 +69,7 @@ func (s *stage) configuredRoutes() (topics []string) {
 		Otherwise string
 		LateTopic string `json:"late_topic"`
 	}
-	if !slices.Contains([]string{"route", "cel", "aggregate"}, s.builtin) || json.Unmarshal(s.Stage.Config, &config) != nil {
+	if !slices.Contains([]string{"route", "cel", "aggregate", "join"}, s.builtin) || json.Unmarshal(s.Stage.Config, &config) != nil {
 		return nil
 	}
 	for _, r := range config.Routes {

@@ -67,7 +67,7 @@ func (r *Report) Before(warnings []string) []string { return slices.Concat(r.fin
 func (c *Checker) Open(ctx context.Context) (context.Context, *Report) {
 	report := new(Report)
 	return admin.WithReviewer(ctx, func(ctx context.Context, spec transform.Spec) error {
-		report.findings = c.check(ctx, spec)
+		report.findings = c.checkInputs(ctx, spec)
 		if len(report.findings) == 0 || ctx.Value(strictKey{}) == nil {
 			return nil
 		}
@@ -106,6 +106,20 @@ func (c *Checker) begin(topic string) *check {
 	k := &check{Checker: c, topic: topic}
 	k.schemas = schemas{check: k, byID: map[int]*registered{}, bySubject: map[string]*subject{}}
 	return k
+}
+
+// checkInputs is check for each source.
+func (c *Checker) checkInputs(ctx context.Context, spec transform.Spec) (found []string) {
+	if len(spec.Inputs) == 0 {
+		return c.check(ctx, spec)
+	}
+	for _, in := range spec.Inputs {
+		spec.Topic = in.Topic
+		for _, text := range c.check(ctx, spec) {
+			found = append(found, "input "+in.Topic+": "+text)
+		}
+	}
+	return found
 }
 
 func (c *Checker) check(ctx context.Context, spec transform.Spec) (found []string) {

@@ -58,7 +58,7 @@ func (s *stage) parsesValues() bool {
 
 func (s *stage) checkDecoding() {
 	switch {
-	case s.Stage.Encode != "": // it takes values with and without a schema
+	case s.Stage.Encode != "" || s.builtin == "join": // it takes values with and without a schema
 	case s.input.framed && s.builtin == "unwrap":
 		s.findings.add("the stage replaces a value by a part of it, which does not fit its schema; set encode=json or encode=subject:NAME")
 	case !s.Stage.Decode && s.input.framed && s.parsesValues():

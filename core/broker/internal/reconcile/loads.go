@@ -17,13 +17,20 @@ type Subject struct {
 	Name  string    `json:"name"`
 }
 
-// loadKey tells the two steps of a repartitioned derivation apart.
+// loadKey tells the steps of a derivation apart.
 type loadKey struct {
 	Subject
-	tail bool
+	tail  bool
+	input string // the topic of a head, if there are several
 }
 
-func keyOf(spec transform.Spec) loadKey { return loadKey{Subject{spec.Place, spec.Name}, spec.Tail} }
+func keyOf(spec transform.Spec) loadKey {
+	key := loadKey{Subject: Subject{spec.Place, spec.Name}, tail: spec.Tail}
+	if len(spec.Inputs) > 0 {
+		key.input = spec.Topic
+	}
+	return key
+}
 
 // loads loads pipelines outside the reconciler's passes, because a module can take seconds to compile and start. Passes
 // call take and settle; await is safe for concurrent use.

@@ -151,8 +151,11 @@ func (p *Proposer) room(c metadata.Command) error {
 		}
 	case metadata.PutDerivation:
 		image := p.Meta.Image()
-		if t, old := image.Topic(c.Topic), image.Derivation(c.Name); t != nil && old == nil && c.Grouping != nil && c.Grouping.Spans(t, nil) {
-			added = int64(t.Partitions) / int64(max(len(image.Brokers())/int(t.Replication), 1)) // of its shuffle topic
+		for _, source := range c.Sources() {
+			t, g := image.Topic(source), c.Grouping
+			if t != nil && image.Derivation(c.Name) == nil && g != nil && (g.Spans(t, nil) || g.Stateful && len(c.Inputs) > 0) {
+				added = max(added, int64(t.Partitions)/int64(max(len(image.Brokers())/int(t.Replication), 1))) // of its shuffle topic
+			}
 		}
 	case metadata.DeleteTopic, metadata.DeletePipeline, metadata.DeleteView, metadata.DeleteDerivation, metadata.DeleteModule,
 		metadata.DeleteSecret, metadata.DeleteQuota, metadata.AlterDerivation, metadata.HaltDerivation,

@@ -90,6 +90,7 @@ func View(m *metadata.View) *api.View {
 func Derivation(m *metadata.Derivation) api.Derivation {
 	return api.Derivation{
 		ID: m.ID, Name: m.Name, Topic: m.Topic, Output: m.Output, StartFrom: m.StartFrom, Version: m.Version, Paused: m.Paused,
+		Inputs: inputs(m.Inputs),
 		Stages: Stages(m.Stages), UpdatedAt: m.UpdatedAt, PauseReason: m.Halted, IdleTimeoutMS: m.IdleTimeoutMS,
 	}
 }
@@ -155,4 +156,22 @@ func List[From, To any](list []*From, one func(*From) *To) []To {
 		out = append(out, *one(v))
 	}
 	return out
+}
+
+func inputs(stored []metadata.Input) (all []api.DerivationInput) {
+	for _, in := range stored {
+		all = append(all, api.DerivationInput{Topic: in.Topic, Key: in.Key})
+	}
+	return all
+}
+
+// StoredInputs converts the inputs of a request. The record's key is stored as an empty Key.
+func StoredInputs(given []api.DerivationInput) (all []metadata.Input) {
+	for _, in := range given {
+		if in.Key == metadata.GroupByKey {
+			in.Key = ""
+		}
+		all = append(all, metadata.Input{Topic: in.Topic, Key: in.Key})
+	}
+	return all
 }

@@ -25,6 +25,8 @@ type Stage struct {
 	Encoder Encoder
 	// Rows is set if the values are the rows of a table, which are only decoded.
 	Rows bool
+	// Stores is set if the module keeps the JSON for later outputs, whose conversion then has no original to check.
+	Stores bool
 	// Upstream, if set, returns the schemas from which other steps of the flow make the stage's plain JSON. It must return
 	// the same slice while they do not change.
 	Upstream func(ctx context.Context, paths []schema.Path) ([]Origin, error)
@@ -45,6 +47,8 @@ type Stage struct {
 	Target Target
 	// KeyHash is set if the module searches keys, and replaces those with personal data by a hash.
 	KeyHash bool
+	// ComparesKeys is set if the module compares decoded keys, and any others as they are.
+	ComparesKeys bool
 	// Tombstones is set if the module makes the key of a tombstone from the fields of its old key.
 	Tombstones *Tombstones
 	// Waits ends the run at a field that may have been renamed, instead of failing the record. A derivation needs that,
@@ -153,7 +157,7 @@ func (c *stageCodec) Decode(dst, value []byte) ([]byte, error) {
 		}
 		return nil, undecodable("value", id, err)
 	}
-	if c.Rows {
+	if c.Rows || c.Stores {
 		if err := c.checkConversion(renames, value, id); err != nil {
 			return nil, err
 		}
@@ -196,7 +200,7 @@ func (c *stageCodec) Encode(made, original []byte) ([]byte, error) {
 	return value, mismatch(id, err)
 }
 
-func (c *stageCodec) NeedsKeys() bool { return c.KeyHash }
+func (c *stageCodec) NeedsKeys() bool { return c.KeyHash || c.ComparesKeys }
 
 // DecodeKey converts the keys that begin with the id of a registered schema.
 func (c *stageCodec) DecodeKey(dst, key []byte) (_ []byte, decoded bool, err error) {
@@ -207,10 +211,14 @@ func (c *stageCodec) DecodeKey(dst, key []byte) (_ []byte, decoded bool, err err
 	case err != nil: // a big-endian number also begins with a zero byte
 		return dst, false, nil
 	}
-	if dst, err = c.appendJSON(compiled, dst, key); err != nil {
+	switch text, err := c.appendJSON(compiled, dst, key); {
+	case err == nil:
+		return text, true, nil
+	case c.ComparesKeys && !aborts(err):
+		return dst, false, nil
+	default:
 		return nil, false, undecodable("key", id, err)
 	}
-	return dst, true, nil
 }
 
 func (c *stageCodec) EncodeKey(made, original []byte) ([]byte, error) {

@@ -1,6 +1,7 @@
 package account
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -84,6 +85,10 @@ func Sum(parts []Part) *api.Account {
 		// The zero time is the earliest, so a part that does not know its beginning leaves that of the sum unknown.
 		if since := part.Account.ProblemSince; part.Problem && (!problem || since.Before(sum.ProblemSince)) {
 			sum.ProblemSince = since
+		}
+		if j := part.Account.Join; j != nil {
+			sum.Join = cmp.Or(sum.Join, new(api.JoinCounts))
+			sum.Join.Matched, sum.Join.Unmatched, sum.Join.Late = sum.Join.Matched+j.Matched, sum.Join.Unmatched+j.Unmatched, sum.Join.Late+j.Late
 		}
 		sum.Records += part.Account.Records
 		sum.Partial, problem = sum.Partial || part.Account.Partial, problem || part.Problem

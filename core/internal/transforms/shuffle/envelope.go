@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+
+	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // MaxOverhead is the most that an envelope adds to a record.
@@ -17,6 +19,7 @@ var ErrFormat = errors.New("malformed record in the repartition topic")
 // Envelope precedes the key of each record in a shuffle topic.
 type Envelope struct {
 	Head      uint64 // metadata.Shuffle.Head of the version that wrote the record
+	Input     int    // the index of the source among the derivation's inputs
 	Partition int32  // of the source record
 	Offset    int64
 	Sources   int32 // the partition count under which the source got the record
@@ -35,6 +38,9 @@ const (
 	beforeShift = iota
 )
 
+// inputShift is the place of Input in the number that it shares with Partition.
+const inputShift = 31
+
 // Wrap appends the envelope and a key, which may be nil.
 func (e Envelope) Wrap(dst, key []byte) []byte {
 	flags := e.Before << beforeShift
@@ -51,7 +57,7 @@ func (e Envelope) Wrap(dst, key []byte) []byte {
 		flags |= flagMore
 	}
 	dst = binary.AppendUvarint(append(dst, flags), e.Head)
-	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(e.Partition)), uint64(e.Offset))
+	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(e.Input)<<inputShift|uint64(e.Partition)), uint64(e.Offset))
 	return append(binary.AppendUvarint(dst, uint64(e.Sources)), key...)
 }
 
@@ -69,14 +75,15 @@ func Unwrap(wrapped []byte) (e Envelope, key []byte, err error) {
 		}
 		rest = rest[size:]
 	}
-	if fields[1] > math.MaxInt32 || fields[2] > math.MaxInt64 || fields[3] > math.MaxInt32 || flags&flagKey == 0 && len(rest) > 0 {
+	if fields[1]>>inputShift >= metadata.MaxInputs || fields[2] > math.MaxInt64 || fields[3] > math.MaxInt32 || flags&flagKey == 0 && len(rest) > 0 {
 		return e, nil, ErrFormat
 	}
 	if flags&flagKey != 0 {
 		key = rest
 	}
 	return Envelope{
-		Head: fields[0], Partition: int32(fields[1]), Offset: int64(fields[2]), Sources: int32(fields[3]),
+		Head: fields[0], Input: int(fields[1] >> inputShift), Partition: int32(fields[1] & math.MaxInt32),
+		Offset: int64(fields[2]), Sources: int32(fields[3]),
 		Rekeyed: flags&flagRekeyed != 0, Counted: flags&flagCounted != 0, More: flags&flagMore != 0, Before: flags >> beforeShift,
 	}, key, nil
 }

@@ -86,13 +86,15 @@ func Analyze(stages []Stage, rekeyed bool) (g metadata.Grouping, certain bool) {
 			regroups := by != metadata.GroupByKey || !byKey
 			certain = certain || by != metadata.GroupByKey || known
 			if !g.Stateful {
-				g.Stateful, g.Stage, g.By = true, i, by
+				if g.Stateful, g.Stage, g.By = true, i, by; s.Plugin == "join" {
+					g.By = metadata.GroupByInputs
+				}
 			} else if regroups {
 				g.By = ""
 			}
 			g.Regroups, byKey, known = g.Regroups || regroups, true, false
 		}
-		if s.Plugin != "aggregate" && !s.keepsKeys() { // the key of an aggregate's output is its group
+		if s.Plugin != "aggregate" && s.Plugin != "join" && !s.keepsKeys() { // the key of their outputs is the group
 			byKey, known = false, known || s.Plugin == "rekey"
 		}
 	}

@@ -10,6 +10,9 @@ import (
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
+// maxTimestamp is the end of the year 9999.
+const maxTimestamp = 253_402_300_799_999
+
 // Lane is the event time that a derivation or write pipeline has reached in one source partition. Times are in ms since 1970.
 type Lane struct {
 	Source  int64 // greatest timestamp read, except those in the future: a stage may exist to drop them
@@ -37,6 +40,14 @@ func DecodeLane(stored string) (Lane, error) {
 	return Lane{Source: int64(binary.BigEndian.Uint64(b)), Output: int64(binary.BigEndian.Uint64(b[8:])), Shifted: b[16] != 0}, nil
 }
 
+// Reached returns the time before which a source in time order has no further outputs, apart from those of timers.
+func (l Lane) Reached() int64 {
+	if l.Shifted {
+		return l.Output
+	}
+	return max(l.Source, l.Output)
+}
+
 // Merge returns the lane that has the records of both.
 func (l Lane) Merge(other Lane) Lane {
 	return Lane{Source: max(l.Source, other.Source), Output: max(l.Output, other.Output), Shifted: l.Shifted || other.Shifted}
@@ -46,6 +57,8 @@ func (l Lane) Merge(other Lane) Lane {
 type Times struct {
 	Lane
 	Least int64
+	// Bounded ignores the outputs beyond the year 9999. A join rejects them, so they must not advance its watermark.
+	Bounded bool
 }
 
 // NoTimes returns the times of no record.
@@ -62,7 +75,7 @@ func (t *Times) Observe(source []record.Record, result *pipeline.Result, first, 
 		}
 	}
 	add := func(e *pipeline.Emitted) {
-		if first <= e.Source && e.Source < end {
+		if first <= e.Source && e.Source < end && (!t.Bounded || e.Timestamp <= maxTimestamp) {
 			t.Output, t.Least = max(t.Output, e.Timestamp), min(t.Least, e.Timestamp)
 			t.Shifted = t.Shifted || ticks || e.Timestamp != source[e.Source].Timestamp
 		}

@@ -47,6 +47,7 @@ type Upstream struct {
 	Topic      string   // its source
 	Partitions int32    // of the source
 	Feeders    []uint64 // derivations and pipelines that are configured to write to the source
+	OneOfMany  bool     // the derivation has further sources
 	Advances   bool     // its timers fire on a quiet source
 }
 
@@ -210,6 +211,9 @@ func laneName(of Upstream, number int32, status string) string {
 	if status != "" {
 		status = " (" + status + ")"
 	}
+	if of.OneOfMany {
+		status = " of " + of.Topic + status
+	}
 	kind := "derivation"
 	if _, ok := PipelineTopic(of.ID); ok {
 		kind = "pipeline"
@@ -220,8 +224,8 @@ func laneName(of Upstream, number int32, status string) string {
 // ownLane returns the watermark of a partition whose source is in time order.
 func ownLane(of Upstream, r Report) Watermark {
 	w := Watermark{Time: r.Lane.Output, Stalled: r.Stalled != "", Holder: laneName(of, r.Partition, r.Stalled)}
-	if !r.Lane.Shifted && !r.Buffering {
-		w.Time = max(w.Time, r.Lane.Source)
+	if !r.Buffering {
+		w.Time = r.Lane.Reached()
 	}
 	if r.Next >= r.Inflow.End && !w.Stalled && (!r.Buffering || !of.Advances) {
 		w.Quiet = r.Quiet

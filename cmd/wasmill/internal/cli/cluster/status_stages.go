@@ -67,7 +67,7 @@ func (h *Health) examineDerivation(d client.Derivation) {
 		remedy := "The derivation has paused itself. Change its stages, or fix the cause and run 'wasmill derive resume " + d.Name + "'."
 		if r := d.PausedRecord; r != nil {
 			remedy += fmt.Sprintf(" 'wasmill derive skip %s --partition %d --offset %d' discards the record; add --dead-letter-topic to keep it.",
-				d.Name, r.Partition, r.Offset)
+				strings.TrimSuffix(d.Name+" --topic "+r.Topic, " --topic "), r.Partition, r.Offset)
 		}
 		h.Problems = append(h.Problems, problem{What: "derivation", Name: d.Name, Error: d.PauseReason, Since: d.UpdatedAt, Remedy: remedy})
 	}
@@ -79,7 +79,7 @@ func (h *Health) examineDerivation(d client.Derivation) {
 	}
 	for _, p := range d.Progress {
 		if p.Error != "" && p.Error != d.PauseReason { // every partition repeats the reason of the pause
-			name := fmt.Sprintf("%s, partition %d", d.Name, p.Partition)
+			name := d.Name + ", " + api.PartitionName(p.Topic, p.Partition)
 			h.Problems = append(h.Problems, problem{What: "derivation", Name: name, Error: p.Error, Since: d.FailingSince})
 		}
 	}

@@ -59,8 +59,14 @@ func accountTable(w io.Writer, a *client.Account) error {
 	if a.Partial {
 		fmt.Fprintln(w, "These counts are incomplete: a broker or partition has not reported its part.")
 	}
-	if err := display.Render(w, t); err != nil || a.Discarded.Records == 0 {
+	if err := display.Render(w, t); err != nil {
 		return err
+	}
+	if j := a.Join; j != nil {
+		fmt.Fprintf(w, "Join: %s matched, %s unmatched, %s late\n", display.Count(j.Matched), display.Count(j.Unmatched), display.Count(j.Late))
+	}
+	if a.Discarded.Records == 0 {
+		return nil
 	}
 	line := fmt.Sprintf("Discarded %s, the last at %s", display.Plural(a.Discarded.Records, "record"), display.When(a.Discarded.LastAt))
 	if reason := lastReason(a.Discarded); !slices.ContainsFunc(rows, func(o namedOutcome) bool { return lastReason(o.RecordOutcome) == reason }) {

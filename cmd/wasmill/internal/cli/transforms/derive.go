@@ -128,7 +128,7 @@ func (a commands) deriveList() *cobra.Command {
 					t := display.NewTable(table.Row{"derivation", "topic", "output", "stages", "lag", "records", "state"}, 5)
 					for _, d := range ds {
 						lag, state := derivationState(d)
-						t.AppendRow(table.Row{d.Name, d.Topic, d.Output, stageNames(d.Stages), display.Count(lag), accountSummary(d.Account), state})
+						t.AppendRow(table.Row{d.Name, strings.Join(d.Sources(), ", "), d.Output, stageNames(d.Stages), display.Count(lag), accountSummary(d.Account), state})
 					}
 					return display.Render(w, t)
 				})
@@ -160,7 +160,14 @@ func (a commands) showDerivation(d *client.Derivation) error {
 	defer printWarnings(a.Err, d.Warnings)
 	unescapeConfigs(d.Stages)
 	return a.Output(d, func(w io.Writer) error {
-		fmt.Fprintf(w, "Derivation    %s\nTopic         %s\nOutput        %s\nStart from    %s\n", d.Name, d.Topic, d.Output, d.StartFrom)
+		fmt.Fprintf(w, "Derivation    %s\n", d.Name)
+		if len(d.Inputs) == 0 {
+			fmt.Fprintf(w, "Topic         %s\n", d.Topic)
+		}
+		for _, in := range d.Inputs {
+			fmt.Fprintf(w, "Input         %s\n", strings.TrimSuffix(in.Topic+" by "+display.Plain(in.Key), " by "))
+		}
+		fmt.Fprintf(w, "Output        %s\nStart from    %s\n", d.Output, d.StartFrom)
 		switch {
 		case d.IdleTimeoutMS > 0:
 			fmt.Fprintf(w, "Idle timeout  %s\n", time.Duration(d.IdleTimeoutMS)*time.Millisecond)
@@ -202,6 +209,9 @@ func progressTable(w io.Writer, progress []client.DerivationProgress) error {
 	t := display.NewTable(header, 1, 2, 3)
 	for _, p := range progress {
 		row := table.Row{p.Partition, p.NextOffset, display.Count(p.Lag), display.OrOK(p.Error)}
+		if p.Topic != "" {
+			row[0] = fmt.Sprintf("%s/%d", p.Topic, p.Partition)
+		}
 		if timed {
 			streamTime := "-"
 			if p.StreamTimeMS != 0 {

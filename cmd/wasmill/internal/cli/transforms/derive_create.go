@@ -19,6 +19,7 @@ import (
 type derivationFlags struct {
 	stageFlags
 	topic, output, startFrom, idleTimeout string
+	inputs                                []string
 }
 
 func (a commands) deriveCreate() *cobra.Command {
@@ -55,6 +56,7 @@ func (a commands) deriveCreate() *cobra.Command {
 	condition.registerPut(cmd)
 	fl := cmd.Flags()
 	fl.StringVarP(&f.topic, "topic", "t", "", "source topic")
+	fl.StringArrayVar(&f.inputs, "input", nil, "one of several source topics, as TOPIC or, for join, TOPIC:KEY such as orders:value.id (repeatable)")
 	fl.StringVarP(&f.output, "output", "o", "", "output topic for records that no stage routes elsewhere")
 	fl.StringVar(&f.startFrom, "start-from", "", "earliest (default), latest, an offset, a time, or a relative time (-1h); applies only at creation")
 	fl.StringVar(&f.idleTimeout, "idle-timeout", "", "time without records after which stream time advances, or off (default: unchanged; 30s at creation)")
@@ -70,8 +72,18 @@ func (f *derivationFlags) spec(cmd *cobra.Command, a commands) (spec client.Deri
 	if spec, err = f.read(cmd, a.In); err != nil {
 		return spec, false, err
 	}
-	spec.Topic, spec.Output = cmp.Or(f.topic, spec.Topic), cmp.Or(f.output, spec.Output)
-	if spec.Topic == "" || spec.Output == "" {
+	if len(f.inputs) > 0 || f.topic != "" {
+		spec.Topic, spec.Inputs = f.topic, nil
+	}
+	for _, text := range f.inputs {
+		topic, key, _ := strings.Cut(text, ":")
+		spec.Inputs = append(spec.Inputs, client.DerivationInput{Topic: topic, Key: key})
+	}
+	spec.Output = cmp.Or(f.output, spec.Output)
+	if f.topic != "" && len(f.inputs) > 0 {
+		return spec, false, exit.Usagef(cmd, "specify either --topic, or --input for each of several sources")
+	}
+	if spec.Topic == "" && len(spec.Inputs) == 0 || spec.Output == "" {
 		return spec, false, exit.Usagef(cmd, "specify the topics with --topic and --output")
 	}
 	start := cmp.Or(f.startFrom, spec.StartFrom)

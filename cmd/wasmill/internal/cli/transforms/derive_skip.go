@@ -9,6 +9,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/cmdline"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/completion"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/core/api"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -37,7 +38,7 @@ on_error=drop, or written to --dead-letter-topic. The next record that fails pau
 				if err != nil {
 					return err
 				}
-				if r := d.PausedRecord; r != nil && r.Partition == skip.Partition && r.Offset == skip.Offset {
+				if r := d.PausedRecord; r != nil && (r.Topic == "" || r.Topic == skip.Topic) && r.Partition == skip.Partition && r.Offset == skip.Offset {
 					return fmt.Errorf("derivation %s has paused at the record again: %s", d.Name, pauseState(d))
 				}
 				return a.Output(d, func(w io.Writer) error {
@@ -45,14 +46,15 @@ on_error=drop, or written to --dead-letter-topic. The next record that fails pau
 					if skip.DeadLetterTopic != "" {
 						fate = "writes it to " + skip.DeadLetterTopic
 					}
-					_, err := fmt.Fprintf(w, "Resumed %s at offset %d of partition %d. If that record fails again, the derivation %s.\n",
-						d.Name, skip.Offset, skip.Partition, fate)
+					_, err := fmt.Fprintf(w, "Resumed %s at offset %d of %s. If that record fails again, the derivation %s.\n",
+						d.Name, skip.Offset, api.PartitionName(skip.Topic, skip.Partition), fate)
 					return err
 				})
 			})
 		},
 	}
 	f := cmd.Flags()
+	f.StringVarP(&skip.Topic, "topic", "t", "", "topic of the record, if the derivation has several inputs")
 	f.Int32VarP(&skip.Partition, "partition", "p", 0, "partition of the record in the source topic")
 	f.Int64Var(&skip.Offset, "offset", 0, "offset of the record")
 	f.StringVar(&skip.DeadLetterTopic, "dead-letter-topic", "", "write the record to this topic instead of discarding it")

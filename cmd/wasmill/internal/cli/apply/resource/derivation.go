@@ -3,6 +3,7 @@ package resource
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -19,18 +20,43 @@ const defaultIdleTimeoutMS = 30_000
 
 // Derivation is a derivation. Put never restarts an existing one.
 type Derivation struct {
-	Name          string `json:"name" manifest:"required"`
-	Topic         string `json:"topic" manifest:"required" doc:"The source. It cannot be changed."`
-	Output        string `json:"output" manifest:"required" doc:"The output topic. It cannot be changed."`
-	StartFrom     string `json:"start_from,omitempty" doc:"earliest (default), latest, an offset or an RFC 3339 time. Applies only at creation."`
-	IdleTimeoutMS int64  `json:"idle_timeout_ms,omitempty" doc:"Default: 30000. -1 disables the timeout."`
-	Paused        bool   `json:"paused,omitempty"`
-	Stages        Stages `json:"stages" manifest:"required"`
+	Name          string  `json:"name" manifest:"required"`
+	Topic         string  `json:"topic,omitempty" doc:"The source, unless there are inputs. It cannot be changed."`
+	Inputs        []Input `json:"inputs,omitempty" doc:"2 to 16 sources, in place of topic. They cannot be changed."`
+	Output        string  `json:"output" manifest:"required" doc:"The output topic. It cannot be changed."`
+	StartFrom     string  `json:"start_from,omitempty" doc:"earliest (default), latest, an offset or an RFC 3339 time. Applies only at creation."`
+	IdleTimeoutMS int64   `json:"idle_timeout_ms,omitempty" doc:"Default: 30000. -1 disables the timeout."`
+	Paused        bool    `json:"paused,omitempty"`
+	Stages        Stages  `json:"stages" manifest:"required"`
 
 	version uint64
 	halted  string // why a live derivation has paused itself
 	// onlyPause means that the definition equals the live one.
 	onlyPause bool
+}
+
+// Input is one source of a derivation that has several.
+type Input struct {
+	Topic string `json:"topic" manifest:"required"`
+	Key   string `json:"key,omitempty" doc:"What the plugin join compares: key (default), or a field such as value.id."`
+}
+
+// withSources returns a derivation that has the name and the topics of a live one.
+func withSources(live *api.Derivation) *Derivation {
+	d := &Derivation{Name: live.Name, Topic: live.Topic, Output: live.Output}
+	for _, in := range live.Inputs {
+		d.Topic, d.Inputs = "", append(d.Inputs, Input(in))
+	}
+	return d
+}
+
+// spec returns the definition without its stages and settings.
+func (d *Derivation) spec() api.DerivationSpec {
+	spec := api.DerivationSpec{Topic: d.Topic, Output: d.Output}
+	for _, in := range d.Inputs {
+		spec.Inputs = append(spec.Inputs, api.DerivationInput(in))
+	}
+	return spec
 }
 
 func listDerivations(ctx context.Context, c *Cluster) (list []Resource, err error) {
@@ -44,11 +70,10 @@ func listDerivations(ctx context.Context, c *Cluster) (list []Resource, err erro
 			list = append(list, Unreadable{name: d.Name})
 			continue
 		}
-		list = append(list, &Derivation{
-			Name: d.Name, Topic: d.Topic, Output: d.Output, StartFrom: d.StartFrom, Stages: liveStages(modules, d.Stages),
-			IdleTimeoutMS: cmp.Or(d.IdleTimeoutMS, defaultIdleTimeoutMS), Paused: d.Paused && d.PauseReason == "",
-			version: d.Version, halted: d.PauseReason,
-		})
+		live := withSources(&d)
+		live.StartFrom, live.Stages, live.IdleTimeoutMS = d.StartFrom, liveStages(modules, d.Stages), cmp.Or(d.IdleTimeoutMS, defaultIdleTimeoutMS)
+		live.Paused, live.version, live.halted = d.Paused && d.PauseReason == "", d.Version, d.PauseReason
+		list = append(list, live)
 	}
 	return list, err
 }
@@ -65,12 +90,27 @@ func (d *Derivation) Load(r *Report) {
 	if _, err := metadata.ParseStart(d.StartFrom); err != nil {
 		r.Problem("start_from", "%s", errcode.From(err).Detail)
 	}
+	if n := len(d.Inputs); (d.Topic == "") == (n == 0) || n == 1 || n > metadata.MaxInputs {
+		r.Problem("topic", "give either a topic, or 2 to %d inputs", metadata.MaxInputs)
+	}
+	for i, in := range d.Inputs {
+		if in.Key == metadata.GroupByKey {
+			d.Inputs[i].Key = ""
+		}
+	}
 	d.Stages.load(r, abi.PlaceDerivation)
 }
 
 // Needs implements Resource.
 func (d *Derivation) Needs() []Need {
-	return slices.Concat(d.Stages.needs(), topicNeeds(d.Topic, "topic", false), topicNeeds(d.Output, "output", false))
+	needs := d.Stages.needs()
+	if d.Topic != "" {
+		needs = append(needs, topicNeeds(d.Topic, "topic", false)...)
+	}
+	for i, in := range d.Inputs {
+		needs = append(needs, topicNeeds(in.Topic, fmt.Sprintf("inputs/%d/topic", i), false)...)
+	}
+	return append(needs, topicNeeds(d.Output, "output", false)...)
 }
 
 // Restricts implements Predecessor: the broker must be able to tell which stage inherits which state.
@@ -81,7 +121,10 @@ func (d *Derivation) Restricts() bool {
 // Plan implements Resource.
 func (d *Derivation) Plan(ctx context.Context, p *Planning) error {
 	p.require("alter", "derivation", d.Name)
-	p.require("read", "topic", d.Topic)
+	sources := d.spec().Sources()
+	for _, topic := range sources {
+		p.require("read", "topic", topic)
+	}
 	p.require("write", "topic", d.Output)
 	live, exists := p.Live.(*Derivation)
 	if exists {
@@ -102,13 +145,17 @@ func (d *Derivation) Plan(ctx context.Context, p *Planning) error {
 			continue
 		}
 		AddToFlow(b, other)
-		if !exists && p.Declared[Ref{KindDerivation, name}] == nil && other.Topic == d.Topic && other.Output == d.Output {
+		if !exists && p.Declared[Ref{KindDerivation, name}] == nil && slices.Equal(other.spec().Sources(), sources) && other.Output == d.Output {
 			p.notef("it starts from %s and does not continue derivation %s, which has the same source and output", d.StartFrom, name)
 		}
 	}
 	noRoutes := func(e flow.Edge) bool { return flow.Carries(e) && e.Kind != flow.Route } // a route may lead back
-	if cycle := b.Graph().Path(noRoutes, flow.Derivation.Named(d.Name), flow.Topic.Named(d.Topic)); cycle != nil {
-		topics := []string{d.Topic}
+	for _, source := range sources {
+		cycle := b.Graph().Path(noRoutes, flow.Derivation.Named(d.Name), flow.Topic.Named(source))
+		if cycle == nil {
+			continue
+		}
+		topics := []string{source}
 		for _, e := range cycle {
 			if e.Writes() {
 				topics = append(topics, e.To.Name)
@@ -125,6 +172,10 @@ func (d *Derivation) compare(ctx context.Context, p *Planning, live *Derivation)
 			p.conflict(key.name, "the %s of derivation %s is %s and cannot be changed, because its position is stored there; "+
 				"give the derivation a new name, which starts it again", key.name, d.Name, key.live)
 		}
+	}
+	if p.compare("inputs", live.Inputs, d.Inputs); !slices.Equal(live.Inputs, d.Inputs) {
+		p.conflict("inputs", "the inputs of derivation %s and their keys cannot be changed, because its positions and state depend "+
+			"on them; give the derivation a new name, which starts it again", d.Name)
 	}
 	p.compare("idle_timeout_ms", live.IdleTimeoutMS, d.IdleTimeoutMS)
 	if err := d.Stages.plan(ctx, p, live.Stages, d.Output); err != nil {
@@ -199,7 +250,7 @@ func (d *Derivation) define(ctx context.Context, c *Cluster, old *Derivation) (e
 	if err := d.awaitTables(ctx, c, old); err != nil {
 		return err
 	}
-	spec := api.DerivationSpec{Topic: d.Topic, Output: d.Output}
+	spec := d.spec()
 	if spec.Stages, err = d.Stages.resolve(ctx, c); err != nil {
 		return err
 	}

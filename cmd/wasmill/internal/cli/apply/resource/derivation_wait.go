@@ -31,7 +31,7 @@ func (d *Derivation) awaitTables(ctx context.Context, c *Cluster, old *Derivatio
 	}
 	b, byName := new(flow.Builder), map[string]*api.Derivation{}
 	for i, other := range all {
-		AddToFlow(b, &Derivation{Name: other.Name, Topic: other.Topic, Output: other.Output})
+		AddToFlow(b, withSources(&other))
 		byName[other.Name] = &all[i]
 	}
 	graph := b.Graph()

@@ -28,6 +28,7 @@ func AddToFlow(b *flow.Builder, r Resource) {
 		b.View(r.Name, r.Topic, r.Stages.inFlow())
 	case *Derivation:
 		b.Derivation(r.Name, r.Topic, r.Output, r.Stages.inFlow())
+		b.Inputs(r.Name, r.spec().Sources()...)
 	case *Sink:
 		var replies string
 		if r.HTTP != nil {

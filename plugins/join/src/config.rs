@@ -1,0 +1,83 @@
+//! The settings of a join.
+
+use crate::input::Input;
+use json::{OnInvalid, Settings};
+
+const DEFAULT_MAX_MATCHES: usize = 10_000;
+
+pub enum Late {
+    Reject,
+    Drop,
+    Route(String),
+}
+
+/// The interval, in milliseconds. Sides are the indexes of the inputs.
+#[derive(Clone, Copy)]
+pub struct Interval {
+    /// How much later than a record of each side its partners can be.
+    pub reach: [i64; 2],
+    pub grace: i64,
+}
+
+impl Interval {
+    fn new(s: &mut Settings) -> Result<Self, String> {
+        let (within, before, after) = (s.duration("within")?, s.duration("before")?, s.duration("after")?);
+        let reach = match (within, before.or(after)) {
+            (Some(within), None) => [within; 2],
+            (None, Some(_)) => [after.unwrap_or(0), before.unwrap_or(0)],
+            _ => return Err(r#"give the interval as "within", or as "before" and "after""#.into()),
+        };
+        Ok(Interval { reach, grace: s.duration("grace")?.unwrap_or(0) })
+    }
+
+    /// The earliest and the latest timestamp of a record's partners.
+    pub fn partners(self, side: usize, at: i64) -> (i64, i64) {
+        ((at - self.reach[1 - side]).max(0), at + self.reach[side])
+    }
+
+    /// The stream time from which a record is late, or is reported as unmatched.
+    pub fn closes(self, side: usize, at: i64) -> i64 {
+        at + self.reach[side] + self.grace + 1
+    }
+
+    /// The stream time from which all partners of a record are late, so that it is no longer needed.
+    pub fn expires(self, at: i64) -> i64 {
+        at + self.reach[0] + self.reach[1] + self.grace + 1
+    }
+}
+
+pub struct Config {
+    pub inputs: [Input; 2],
+    /// Whether the unmatched records of each side are emitted.
+    pub outer: [bool; 2],
+    pub interval: Interval,
+    pub max_matches: u64,
+    pub late: Late,
+    pub on_invalid: OnInvalid,
+    pub on_missing: OnInvalid,
+}
+
+impl Config {
+    pub fn new(config: &str) -> Result<Self, String> {
+        let mut s = Settings::new(config)?;
+        let types =
+            [("inner", [false, false]), ("left", [true, false]), ("right", [false, true]), ("full", [true, true])];
+        let (outer, interval) = (s.choice("type", &types)?, Interval::new(&mut s)?);
+        let max_matches = s.count("max_matches")?.unwrap_or(DEFAULT_MAX_MATCHES) as u64;
+        if max_matches == 0 {
+            return Err(s.error("max_matches", "must be at least 1"));
+        }
+        let late = match (s.choice("late", &[("reject", 0), ("drop", 1), ("route", 2)])?, s.string("late_topic")?) {
+            (0, None) => Late::Reject,
+            (1, None) => Late::Drop,
+            (2, Some(topic)) if !topic.is_empty() => Late::Route(topic),
+            _ => return Err(r#"give "late":"route" and "late_topic" together"#.into()),
+        };
+        let on_invalid = s.choice("on_invalid", &[("reject", OnInvalid::Reject), ("drop", OnInvalid::Drop)])?;
+        let on_missing = OnInvalid::named(&mut s, "on_missing")?;
+        let inputs = s.objects("inputs")?.into_iter().map(Input::new).collect::<Result<Vec<_>, _>>()?;
+        s.finish()?;
+        let inputs = inputs.try_into().map_err(|_| "join needs a derivation with two inputs")?;
+        Ok(Config { inputs, outer, interval, max_matches, late, on_invalid, on_missing })
+    }
+}

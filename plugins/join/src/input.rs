@@ -1,0 +1,52 @@
+//! One of the two inputs: its name in results, and the key of its records.
+
+use json::{leaves, plain_value, text, Identity, Settings, Unusable};
+use std::borrow::Cow;
+use wasmill::Record;
+
+pub struct Input {
+    pub topic: String,
+    /// The quoted topic and a colon.
+    pub member: Vec<u8>,
+    identity: Identity,
+}
+
+impl Input {
+    /// Reads an element of "inputs", which the broker adds to the configuration.
+    pub fn new(mut settings: Settings) -> Result<Self, String> {
+        let topic = settings.string("topic")?.unwrap_or_default();
+        let identity = Identity::new(&mut settings)?;
+        settings.finish()?;
+        let mut member = Vec::new();
+        json::quote(topic.as_bytes(), &mut member);
+        member.push(b':');
+        Ok(Input { topic, member, identity })
+    }
+
+    /// The name of the key in messages.
+    pub fn key_name(&self) -> String {
+        self.identity.name()
+    }
+
+    /// Returns the key by which a record is joined, or `None` if it is missing or null. It fails unless the value is JSON.
+    pub fn key<'a>(&mut self, r: &Record<'a>, value: &[u8]) -> Result<Option<Cow<'a, [u8]>>, (u16, String)> {
+        if std::str::from_utf8(value).is_err() {
+            return Err((json::CODE_NOT_JSON, "the value is not UTF-8".into()));
+        }
+        let key = match self.identity {
+            Identity::Key => leaves(value, |_| ()).map(|()| r.key().map(plain_key)).map_err(Unusable::from),
+            _ => self.identity.non_null(r),
+        };
+        key.map_err(|why| self.identity.explain(why))
+    }
+}
+
+/// Gives a record key that is a JSON string, array or object the form that a field has. The broker's `shuffle.JoinGroup`
+/// must put equal results into one partition.
+fn plain_key(key: &[u8]) -> Cow<'_, [u8]> {
+    match key {
+        [b'"', .., b'"'] if leaves(key, |_| ()).is_ok() => text(key),
+        [b'{' | b'[', ..] => plain_value(key).0,
+        _ => key.into(), // an id such as 12e45 is no number
+    }
+}
