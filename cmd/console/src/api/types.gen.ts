@@ -311,6 +311,8 @@ export interface Account {
   problem_since?: string;
   /** The counts are too low, because a broker or a partition did not report its part. */
   partial?: boolean;
+  /** Present if a stage is the plugin join. The counts begin anew with the state of that stage. */
+  join?: JoinCounts;
 }
 
 /** Activity is the response to GET /v1/activity. It is one broker's traffic in the last hour, or since its start. */
@@ -792,7 +794,10 @@ export interface Derivation {
   /** Never reused, unlike the name. */
   id: Int;
   name: string;
+  /** The source, or the first of the inputs. */
   topic: string;
+  /** Present if there are several sources. */
+  inputs?: DerivationInput[];
   output: string;
   start_from: string;
   version: Int;
@@ -835,6 +840,13 @@ export interface DerivationChange {
   skip?: RecordSkip;
 }
 
+/** DerivationInput is one source of a derivation that has several. */
+export interface DerivationInput {
+  topic: string;
+  /** What the plugin join compares: key (default), or a field such as value.id. */
+  key?: string;
+}
+
 /** DerivationList is the response to GET /v1/derivations. */
 export interface DerivationList {
   derivations: Derivation[];
@@ -842,6 +854,8 @@ export interface DerivationList {
 
 /** DerivationProgress is a derivation's progress in one source partition. */
 export interface DerivationProgress {
+  /** Present if the derivation has several inputs. */
+  topic?: string;
   /** -1 for an error of the whole derivation. */
   partition: number;
   /** The next offset of the source. */
@@ -857,8 +871,10 @@ export interface DerivationProgress {
 
 /** DerivationSpec is the body of PUT /v1/derivations/{derivation}. */
 export interface DerivationSpec {
-  /** The source topic. */
-  topic: string;
+  /** The source topic. With inputs, it is absent or the first of them. */
+  topic?: string;
+  /** 2 to 16 source topics, in place of topic. They cannot be changed, and need format version 16. */
+  inputs?: DerivationInput[];
   /** The output topic for records that no action routes elsewhere. */
   output?: string;
   /** earliest (default), latest, an offset, or a time such as 2006-01-02T15:04:05Z. A new partition is always derived from its start. */
@@ -1217,6 +1233,16 @@ export interface Identity {
   expires_at?: string;
   /** off: credentials are ignored. log: requests that would be refused are logged and served. */
   mode: "off" | "log" | "on";
+}
+
+/** JoinCounts counts the input records of the plugin join. A record is in at most one count. */
+export interface JoinCounts {
+  /** Has at least one partner. */
+  matched: Int;
+  /** Has none, and can no longer get one. */
+  unmatched: Int;
+  /** Arrived too late to be joined. */
+  late: Int;
 }
 
 /** Joined is the response to POST /v1/brokers. */
@@ -1696,12 +1722,16 @@ export interface RecordOutcome {
 
 /** RecordPosition names a record of a derivation's source topic. */
 export interface RecordPosition {
+  /** Present if the derivation has several inputs. */
+  topic?: string;
   partition: number;
   offset: Int;
 }
 
 /** RecordSkip resumes a derivation, and applies on_error=drop or on_error=dead_letter to its paused_record in place of on_error=pause. Any other record is refused. If no stage fails on the record any more, it is derived as usual. It excludes the other fields of the change, and needs format version 15. */
 export interface RecordSkip {
+  /** As in paused_record. */
+  topic?: string;
   partition: number;
   offset: Int;
   /** Without it, the record is discarded. It needs write on this topic, and read on the source and the stages' tables. */
@@ -1722,7 +1752,7 @@ export interface RejectedRecord {
 export interface Repartition {
   /** The first stage after the repartitioning; the number of stages if there is none. */
   stage: number;
-  /** key, partition, value or a field. Absent if all records go to one partition. */
+  /** key, partition, inputs (the key of each), value or a field. Absent if all records go to one partition. */
   by?: string;
   /** Partitions of the state. */
   partitions: number;
