@@ -31,6 +31,7 @@ var all = []Plugin{
 	{"route", "sends records to topics by conditions", `{"routes":[{"when":"value.land == 'fr'","to":"orders-fr"}]}`},
 	{"cel", "filters and routes records by CEL expressions", `{"keep":"value.items.exists(i, i.qty > 10)"}`},
 	{"validate", "rejects values that do not match a JSON Schema", `{"schema":{"type":"object","required":["id"]}}`},
+	{"compute", "sets fields, the key, headers and the timestamp from expressions", `{"set":{"total":"value.price * value.quantity"}}`},
 	{"project", "picks, renames and flattens fields of JSON values", `{"fields":{"id":"id","mail":"user.mail"}}`},
 	{"rename", "renames fields of JSON values and keeps the rest", `{"fields":{"user.mail":"email"}}`},
 	{"cast", "converts fields to strings, numbers or booleans", `{"fields":{"id":"string","price":"number"}}`},

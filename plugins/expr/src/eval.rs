@@ -1,15 +1,10 @@
 //! Finds out whether a condition holds for a record.
 
+use crate::scope::Facts;
 use crate::{Expr, Literal, Subject, Test};
-use json::{compare_numbers, elements, is_number, kind, text, Found, Kind};
+use json::{compare_numbers, elements, is_number, kind, text, Kind};
 use std::cmp::Ordering;
-use wasmill::{bytes, Record};
-
-pub struct Facts<'a> {
-    pub record: &'a Record<'a>,
-    pub value: &'a [u8],
-    pub found: &'a [Found],
-}
+use wasmill::bytes;
 
 /// Something that a subject has in a record.
 #[derive(Clone, Copy)]
@@ -18,10 +13,10 @@ enum Seen<'a> {
     Text(&'a [u8]), // not of JSON: a key, a header
 }
 
-impl Facts<'_> {
+impl<'a> Facts<'a> {
     /// Most conditions are one test of a field or of the key. Those take no call, which costs a guest more than such a test.
     #[inline(always)]
-    pub fn hold(&self, e: &Expr) -> bool {
+    pub(crate) fn hold(&self, e: &'a Expr) -> bool {
         let (e, negated) = if let Expr::Not(inner) = e { (&**inner, true) } else { (e, false) };
         let holds = match e {
             Expr::Test(Subject::Field(path), test) => self.field_passes(*path, test),
@@ -32,12 +27,13 @@ impl Facts<'_> {
     }
 
     #[inline(never)]
-    fn evaluate(&self, e: &Expr) -> bool {
+    pub(crate) fn evaluate(&self, e: &'a Expr) -> bool {
         match e {
             Expr::Any(list) => list.iter().any(|e| self.hold(e)),
             Expr::All(list) => list.iter().all(|e| self.hold(e)),
             Expr::Not(e) => !self.hold(e),
             Expr::Test(subject, test) => self.passes(subject, test),
+            Expr::Computed(comparison) => self.relates(comparison) == Some(true),
         }
     }
 
@@ -90,7 +86,7 @@ fn passes_any_test(seen: Seen, test: &Test) -> bool {
         Test::Contains(literal) => contains(seen, literal),
         Test::StartsWith(start) => with_text(seen, |t| bytes::starts_with(t, start)),
         Test::EndsWith(end) => with_text(seen, |t| t.ends_with(end)),
-        Test::Matches(regex) => with_text(seen, |t| regex.is_match(&String::from_utf8_lossy(t))),
+        Test::Matches(pattern) => with_text(seen, |t| pattern.is_match(&String::from_utf8_lossy(t))),
     }
 }
 

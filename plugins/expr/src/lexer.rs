@@ -1,4 +1,4 @@
-//! Splits a condition into words, strings, numbers and signs.
+//! Splits an expression into words, strings, numbers and signs.
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Token {
@@ -20,7 +20,11 @@ impl std::fmt::Display for Token {
     }
 }
 
-const SIGNS: [&str; 13] = ["[*]", "==", "!=", "<=", ">=", "<", ">", "(", ")", "[", "]", ",", "."];
+const SIGNS: [&str; 18] =
+    ["[*]", "==", "!=", "<=", ">=", "<", ">", "(", ")", "[", "]", ",", ".", "+", "-", "*", "/", "%"];
+
+/// The units of durations, in milliseconds.
+const UNITS: [(&str, u64); 5] = [("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000)];
 
 /// The tokens of a text, each with the place of its first character, counted from 1.
 pub fn tokens(text: &str) -> Result<Vec<(Token, usize)>, String> {
@@ -29,20 +33,24 @@ pub fn tokens(text: &str) -> Result<Vec<(Token, usize)>, String> {
     while let Some(c) = rest.chars().next() {
         let (token, length) = match c {
             '\'' | '"' => string(rest, c).ok_or_else(|| format!("the string at character {at} has no end"))?,
-            '0'..='9' | '-' => number(rest).ok_or_else(|| format!("the number at character {at} is none of JSON"))?,
+            '0'..='9' => number(rest).ok_or_else(|| format!("the number at character {at} is none of JSON"))?,
             _ if c.is_whitespace() => {
                 rest = &rest[c.len_utf8()..];
                 at += 1;
                 continue;
             }
-            _ if is_word(c) => {
+            _ if is_word(c) && c != '-' => {
                 let length = rest.find(|c| !is_word(c)).unwrap_or(rest.len());
                 (Token::Word(rest[..length].into()), length)
             }
             _ => match SIGNS.iter().find(|s| rest.starts_with(**s)) {
                 Some(sign) => (Token::Sign(sign), sign.len()),
-                None if rest.starts_with('=') => return Err(format!("= at character {at}: values are compared with ==")),
-                None if rest.starts_with(['&', '|', '!']) => return Err(format!("{c} at character {at}: conditions are joined with and, or, not")),
+                None if rest.starts_with('=') => {
+                    return Err(format!("= at character {at}: values are compared with =="))
+                }
+                None if rest.starts_with(['&', '|', '!']) => {
+                    return Err(format!("{c} at character {at}: conditions are joined with and, or, not"))
+                }
                 None => return Err(format!("{c} at character {at} has no meaning")),
             },
         };
@@ -54,7 +62,7 @@ pub fn tokens(text: &str) -> Result<Vec<(Token, usize)>, String> {
     Ok(all)
 }
 
-/// Keys and headers are written as they are when they are made of these; dashes are among them, as nothing is subtracted.
+/// Keys and headers are written as they are when they are made of these; a minus therefore needs a space before it.
 fn is_word(c: char) -> bool {
     c.is_alphanumeric() || matches!(c, '_' | '-' | '$' | '@')
 }
@@ -78,8 +86,16 @@ fn string(text: &str, quote: char) -> Option<(Token, usize)> {
     None
 }
 
+/// Reads a number without a sign. A duration such as 90s is its number of milliseconds.
 fn number(text: &str) -> Option<(Token, usize)> {
-    let length = text.find(|c: char| !c.is_ascii_alphanumeric() && !matches!(c, '.' | '+' | '-')).unwrap_or(text.len());
+    let continues =
+        |pair: &[u8]| pair[1].is_ascii_alphanumeric() || matches!(pair, [_, b'.'] | [b'e' | b'E', b'+' | b'-']);
+    let length = 1 + text.as_bytes().windows(2).take_while(|pair| continues(pair)).count();
     let number = &text[..length];
+    let duration =
+        UNITS.iter().find_map(|(unit, ms)| Some(u64::from(number.strip_suffix(unit)?.parse::<u32>().ok()?) * ms));
+    if let Some(ms) = duration {
+        return Some((Token::Number(ms.to_string()), length));
+    }
     json::is_number(number.as_bytes()).then(|| (Token::Number(number.into()), length))
 }

@@ -1,16 +1,30 @@
-//! Conditions on records, such as `value.size >= 1000 and not key startsWith 'test-'`. docs/ready-made.md describes the
-//! language.
+//! Expressions on records, such as `value.price * 0.908`, and conditions, such as `value.size >= 1000 and not key
+//! startsWith 'test-'`. docs/ready-made.md describes the language. The broker finds the operands of an expression itself,
+//! in core/internal/schema/builtin, and must agree with the lexer.
 
+mod calls;
+mod comparisons;
+mod decimal;
 mod eval;
+mod functions;
 mod lexer;
+mod operands;
 mod parser;
+mod pattern;
+mod scope;
+mod term;
+mod text;
+mod time;
 mod tombstone;
+mod value;
 
+pub use scope::{Expression, Facts, Failure, Reads, Scope, CODE_FAULT, MAX_BYTES, TOO_LARGE};
 pub use tombstone::Truth;
 
-use json::{Found, Invalid, Path, Paths};
-use regex_lite::Regex;
+use json::Found;
+use pattern::Pattern;
 use std::cmp::Ordering;
+use term::Comparison;
 use wasmill::Record;
 
 /// A condition, or a part of one.
@@ -19,6 +33,7 @@ enum Expr {
     All(Vec<Expr>),
     Not(Box<Expr>),
     Test(Subject, Test),
+    Computed(Box<Comparison>),
 }
 
 /// What a test looks at.
@@ -41,7 +56,7 @@ enum Test {
     Contains(Literal),
     StartsWith(Vec<u8>),
     EndsWith(Vec<u8>),
-    Matches(Regex),
+    Matches(Box<Pattern>),
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -56,9 +71,9 @@ enum Literal {
 #[derive(Default)]
 pub struct Conditions {
     all: Vec<Expr>,
-    names: Vec<Path>,
-    paths: Paths,
+    scope: Scope,
     parts: u32,
+    computes: bool, // a condition has an Expr::Computed
     keep_tombstones: bool,
     detect_tombstones: bool, // they are kept, and a condition can be unknown for them
 }
@@ -66,14 +81,15 @@ pub struct Conditions {
 impl Conditions {
     /// Reads the condition that comes next. The error says what is wrong, and at which character.
     pub fn add(&mut self, text: &str) -> Result<(), String> {
-        let (expr, parts) = parser::parse(text, &mut self.names)?;
+        let (expr, parts, computes) = parser::condition(text, &mut self.scope.names)?;
         self.all.push(expr);
         self.parts |= parts;
+        self.computes |= computes;
         if self.keep_tombstones && parts & (wasmill::VALUE | wasmill::HEADERS) != 0 {
             self.detect_tombstones = true;
             self.parts |= wasmill::VALUE; // a value that is not requested looks null
         }
-        self.paths = Paths::new(&self.names);
+        self.scope.prepare();
         Ok(())
     }
 
@@ -83,13 +99,30 @@ impl Conditions {
     }
 
     /// Which condition is the first that holds. The record's value must be JSON when a condition asks for a field of it.
-    pub fn first(&mut self, r: &Record) -> Result<Option<usize>, Invalid> {
+    pub fn first(&mut self, r: &Record) -> Result<Option<usize>, Failure> {
         let mut found: &[Found] = &[];
         let value = r.value().unwrap_or_default();
-        if !self.names.is_empty() && r.value().is_some() {
-            found = self.paths.find(value)?;
+        if !self.scope.names.is_empty() && r.value().is_some() {
+            found = self.scope.paths.find(value).map_err(Failure::Invalid)?;
         }
-        let facts = eval::Facts { record: r, value, found };
-        Ok(self.all.iter().position(|e| facts.hold(e)))
+        if self.computes {
+            self.scope.scratch.begin(found);
+        }
+        let facts = Facts { record: r, value, found, scratch: &self.scope.scratch };
+        let first = self.all.iter().position(|e| facts.hold(e));
+        match self.scope.scratch.fault.get() {
+            None => Ok(first),
+            Some(why) => self.after_fault(why, r),
+        }
+    }
+
+    /// A tombstone does not fail, because its row may have passed with the value that it lacks.
+    #[cold]
+    #[inline(never)]
+    fn after_fault(&mut self, why: &'static str, r: &Record) -> Result<Option<usize>, Failure> {
+        if !self.is_tombstone(r) {
+            return Err(Failure::Fault(why));
+        }
+        Ok((0..self.all.len()).find(|&index| self.for_tombstone(index, r) == Truth::True))
     }
 }

@@ -3,7 +3,7 @@
 //! A tombstone must reach every topic that earlier records with its key reached, but it lacks the value, and often the
 //! headers, that selected those records. Tests of the missing parts are unknown, as in SQL's three-valued logic.
 
-use crate::eval::Facts;
+use crate::scope::Facts;
 use crate::{Conditions, Expr, Subject, Test};
 use json::Settings;
 use wasmill::Record;
@@ -32,12 +32,13 @@ impl Conditions {
     /// Evaluates the condition with this index for a tombstone.
     #[cold]
     #[inline(never)]
-    pub fn for_tombstone(&self, index: usize, r: &Record) -> Truth {
-        evaluate(&self.all[index], &Facts { record: r, value: &[], found: &[] })
+    pub fn for_tombstone(&mut self, index: usize, r: &Record) -> Truth {
+        self.scope.scratch.begin(&[]);
+        evaluate(&self.all[index], &Facts { record: r, value: &[], found: &[], scratch: &self.scope.scratch })
     }
 }
 
-fn evaluate(e: &Expr, facts: &Facts) -> Truth {
+fn evaluate<'a>(e: &'a Expr, facts: &Facts<'a>) -> Truth {
     match e {
         Expr::Any(list) => list.iter().map(|e| evaluate(e, facts)).fold(Truth::False, Truth::max),
         Expr::All(list) => list.iter().map(|e| evaluate(e, facts)).fold(Truth::True, Truth::min),
@@ -49,7 +50,11 @@ fn evaluate(e: &Expr, facts: &Facts) -> Truth {
         Expr::Test(Subject::Value, Test::Exists) => Truth::False,
         Expr::Test(Subject::Value | Subject::Field(_), _) => Truth::Unknown,
         Expr::Test(Subject::Header(name), _) if facts.record.header(name).is_none() => Truth::Unknown,
-        Expr::Test(..) if facts.hold(e) => Truth::True,
-        Expr::Test(..) => Truth::False,
+        Expr::Computed(c) if c.parts & (wasmill::VALUE | wasmill::HEADERS) != 0 => Truth::Unknown,
+        Expr::Test(..) | Expr::Computed(_) => match (facts.evaluate(e), facts.scratch.fault.take()) {
+            (_, Some(_)) => Truth::Unknown,
+            (true, _) => Truth::True,
+            (false, _) => Truth::False,
+        },
     }
 }

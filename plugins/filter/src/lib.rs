@@ -27,12 +27,13 @@ impl Transform for Filter {
 
     fn record(&mut self, r: &Record, out: &mut Output) {
         match self.conditions.first(r) {
-            Err(why) => self.on_invalid.settle(why, out),
+            Err(why) => why.settle(self.on_invalid, out),
             Ok(Some(_)) => out.keep(),
-            Ok(None) if self.conditions.is_tombstone(r) && self.conditions.for_tombstone(0, r) != Truth::False => {
-                out.keep()
+            Ok(None) => {
+                if self.conditions.is_tombstone(r) && self.conditions.for_tombstone(0, r) != Truth::False {
+                    out.keep()
+                }
             }
-            Ok(None) => (),
         }
     }
 }

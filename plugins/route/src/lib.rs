@@ -41,7 +41,7 @@ impl Transform for Route {
             return;
         }
         let topic = match self.conditions.first(r) {
-            Err(why) => return self.on_invalid.settle(why, out),
+            Err(why) => return why.settle(self.on_invalid, out),
             Ok(Some(route)) => Some(&self.topics[route]),
             Ok(None) => self.otherwise.as_ref(),
         };
@@ -62,7 +62,7 @@ impl Route {
     /// record has no key or the conditions select a single destination.
     #[cold]
     #[inline(never)]
-    fn broadcast(&self, r: &Record, out: &mut Output) -> bool {
+    fn broadcast(&mut self, r: &Record, out: &mut Output) -> bool {
         let (mut topics, mut last) = (Vec::new(), self.otherwise.as_ref());
         for (index, topic) in self.topics.iter().enumerate() {
             match self.conditions.for_tombstone(index, r) {

@@ -1,0 +1,68 @@
+//! Computes keys. Their spelling is that of the plugin rekey.
+
+use crate::setting::{Refusal, Setting};
+use expr::{Facts, Reads, Scope, MAX_BYTES, TOO_LARGE};
+use json::{elements, kind, Kind, Settings};
+use wasmill::bytes::{find, only};
+
+const SEPARATOR: u8 = b':';
+
+pub struct Key {
+    parts: Vec<Setting>,
+}
+
+impl Key {
+    pub fn new(s: &mut Settings, scope: &mut Scope) -> Result<Option<Self>, String> {
+        let Some(json) = s.raw("key") else { return Ok(None) };
+        if kind(json) != Kind::Array {
+            return Ok(Some(Key { parts: vec![Setting::new("key".into(), json, scope)?] }));
+        }
+        let mut list = Vec::new();
+        if elements(json, |at| list.push(&json[at])).is_err() || list.is_empty() {
+            return Err(s.error("key", "must have at least one expression"));
+        }
+        let parts = list.iter().enumerate().map(|(i, json)| Setting::new(format!("key[{i}]"), json, scope));
+        Ok(Some(Key { parts: parts.collect::<Result<_, _>>()? }))
+    }
+
+    pub fn reads(&self) -> impl Iterator<Item = &Reads> {
+        self.parts.iter().map(|part| &part.expression.reads)
+    }
+
+    /// Whether the old key alone determines the new one. The broker's `builtin.Plugin.KeyFromRow` must agree.
+    pub fn follows_from_key(&self) -> bool {
+        self.reads().all(|reads| reads.parts & !wasmill::KEY == 0 && !reads.partition)
+    }
+
+    /// Whether the key depends only on fields of the value, and all of them were found.
+    pub fn follows_from_fields(&self, facts: &Facts) -> bool {
+        self.reads().all(|reads| {
+            let only_fields = reads.parts & !wasmill::VALUE == 0 && !reads.whole_value && !reads.partition;
+            only_fields && reads.fields.iter().all(|&field| facts.has_scalar(field))
+        })
+    }
+
+    /// A key of several parts is written to `joined`.
+    pub fn of<'a>(&'a self, facts: &Facts<'a>, joined: &'a mut Vec<u8>) -> Result<&'a [u8], Refusal> {
+        if let [part] = &self.parts[..] {
+            return part.required(facts.text(&part.expression));
+        }
+        joined.clear();
+        for part in &self.parts {
+            let mut rest = part.required(facts.text(&part.expression))?;
+            if joined.len() + rest.len() > MAX_BYTES {
+                return Err(part.fault(TOO_LARGE));
+            }
+            loop {
+                // Without escapes, "a:b" and "c" would give the same key as "a" and "b:c".
+                let (plain, special) = rest.split_at(find(rest, 0, [only(SEPARATOR), only(b'\\')]));
+                joined.extend_from_slice(plain);
+                let [c, after @ ..] = special else { break };
+                joined.extend_from_slice(&[b'\\', *c]);
+                rest = after;
+            }
+            joined.push(SEPARATOR);
+        }
+        Ok(&joined[..joined.len() - 1])
+    }
+}

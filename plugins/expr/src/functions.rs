@@ -1,0 +1,249 @@
+//! Evaluates the calls of functions. `calls` has checked their arguments.
+
+use crate::decimal::{Decimal, Rounding, PLACES};
+use crate::pattern::Pattern;
+use crate::scope::Facts;
+use crate::term::Term;
+use crate::text;
+use crate::time::{self, Date, DAY};
+use crate::value::{Value, OUT_OF_RANGE};
+use json::{elements, is_number};
+use std::cmp::Ordering;
+
+pub enum Function {
+    If,
+    Coalesce,
+    String,
+    Json,
+    Length,
+    Math(Math),
+    Text(Text),
+    Count,
+    /// An integer that follows from a time.
+    Clock(Clock),
+    /// Without a format, RFC 3339.
+    ParseTime(Option<Vec<u8>>),
+    FormatTime(Vec<u8>),
+    /// With the number of the group.
+    Extract(Box<Pattern>, usize),
+    /// With the pieces of the replacement: each text is followed by a group.
+    ReplaceRegex(Box<Pattern>, Vec<(Vec<u8>, Option<usize>)>),
+}
+
+#[derive(Clone, Copy)]
+pub enum Math {
+    Number,
+    Abs,
+    Round(Rounding),
+    /// The argument that compares so with the others.
+    Extreme(Ordering),
+}
+
+#[derive(Clone, Copy)]
+pub enum Text {
+    Concat,
+    Lower,
+    Upper,
+    Trim,
+    Substring,
+    SplitPart,
+    Replace,
+}
+
+#[derive(Clone, Copy)]
+pub enum Clock {
+    Year,
+    Month,
+    Day,
+    Weekday,
+    /// Units of so many milliseconds, modulo a count.
+    Part(i64, i64),
+    StartOfYear,
+    StartOfMonth,
+    StartOfWeek,
+    /// The start of a period of so many milliseconds, counted from 1970.
+    StartOf(i64),
+}
+
+impl<'a> Facts<'a> {
+    #[inline(never)]
+    pub(crate) fn call(&self, function: &'a Function, args: &'a [Term]) -> Option<Value<'a>> {
+        match function {
+            Function::If => {
+                let chosen = args.chunks(2).find(|case| match case {
+                    [Term::Condition(condition), _] => self.evaluate(condition),
+                    _ => true,
+                });
+                self.any_of(chosen?.last()?)
+            }
+            Function::Coalesce => args.iter().find_map(|term| self.any_of(term)),
+            Function::String => match self.any_of(&args[0])? {
+                Value::Json(json @ [b'{' | b'[', ..]) => Some(Value::Text(json)),
+                value => self.to_text(&value).map(Value::Text),
+            },
+            Function::Json => self.parse_json(self.text_of(&args[0])?),
+            Function::Length => Value::integer(self.length(&self.any_of(&args[0])?)? as i64),
+            Function::Math(function) => self.math(*function, args).map(Value::Number),
+            Function::Text(function) => self.edit(*function, args).map(Value::Text),
+            Function::Count => Value::integer(self.count(self.text_of(&args[0])?, self.separator(&args[1])?)),
+            Function::Clock(function) => Value::integer(clock(*function, self.time_of(&args[0])?)),
+            Function::ParseTime(None) => Value::integer(self.time_of(&args[0])?),
+            Function::ParseTime(Some(format)) => match time::parse(self.text_of(&args[0])?, format) {
+                Some(time) => Value::integer(time),
+                None => self.scratch.fail("a text is not a valid time in the format of parseTime"),
+            },
+            Function::FormatTime(format) => {
+                let time = self.time_of(&args[0])?;
+                self.scratch.written(|to| time::write(time, format, to)).map(Value::Text)
+            }
+            Function::Extract(pattern, group) => {
+                let text = self.to_unicode(self.text_of(&args[0])?)?;
+                pattern.search(text, 0)?;
+                pattern.group(text, *group).map(Value::Text)
+            }
+            Function::ReplaceRegex(pattern, pieces) => {
+                self.replace_matches(self.to_unicode(self.text_of(&args[0])?)?, pattern, pieces).map(Value::Text)
+            }
+        }
+    }
+
+    #[inline(never)]
+    fn parse_json(&self, text: &'a [u8]) -> Option<Value<'a>> {
+        match json::leaves(text, |_| ()) {
+            Ok(()) => Value::of_json(text.trim_ascii()),
+            Err(_) => self.scratch.fail("the argument of json is not valid JSON"),
+        }
+    }
+
+    #[inline(never)]
+    fn length(&self, value: &Value<'a>) -> Option<usize> {
+        let Value::Json(array @ [b'[', ..]) = value else { return self.to_text(value).map(text::length) };
+        let mut count = 0;
+        elements(array, |_| count += 1).ok().map(|()| count)
+    }
+
+    #[inline(never)]
+    fn math(&self, function: Math, args: &'a [Term]) -> Option<Decimal> {
+        match function {
+            Math::Number => match self.any_of(&args[0])? {
+                value if value.is_text() => self.parse_number(self.to_text(&value)?.trim_ascii()),
+                Value::Bool(b) => Some(i64::from(b).into()),
+                value => self.to_number(&value),
+            },
+            Math::Abs => Some(self.number_of(&args[0])?.abs()),
+            Math::Round(rounding) => {
+                let number = self.number_of(&args[0])?;
+                let places = args.get(1).map_or(Some(0), |term| self.index(term))?.min(PLACES as usize);
+                number.rounded(places as u32, rounding).or_else(|| self.scratch.fail(OUT_OF_RANGE))
+            }
+            Math::Extreme(wanted) => args[1..].iter().try_fold(self.number_of(&args[0])?, |best, term| {
+                self.number_of(term).map(|n| if n.compare(best) == wanted { n } else { best })
+            }),
+        }
+    }
+
+    /// Unlike JSON, it accepts a plus sign and leading zeros.
+    #[inline(never)]
+    fn parse_number(&self, text: &[u8]) -> Option<Decimal> {
+        let mut digits = text.strip_prefix(b"-").or(text.strip_prefix(b"+")).unwrap_or(text);
+        while let [b'0', b'0'..=b'9', ..] = digits {
+            digits = &digits[1..];
+        }
+        if !digits.first().is_some_and(u8::is_ascii_digit) || !is_number(digits) {
+            return self.scratch.fail("the argument of number is not a number");
+        }
+        self.to_number(&Value::Json(digits)).map(|n| if text[0] == b'-' { n.negated() } else { n })
+    }
+
+    #[inline(never)]
+    fn index(&self, term: &'a Term) -> Option<usize> {
+        let number = self.number_of(term)?;
+        match number.floor() {
+            Some(n @ 0..) if number.compare(n.into()).is_eq() => Some(usize::try_from(n).unwrap_or(usize::MAX)),
+            _ => self.scratch.fail("an index, length or number of places is not a whole number from 0 on"),
+        }
+    }
+
+    fn separator(&self, term: &'a Term) -> Option<&'a [u8]> {
+        match self.text_of(term)? {
+            [] => self.scratch.fail("the text to search for is empty"),
+            text => Some(text),
+        }
+    }
+
+    #[inline(never)]
+    fn count(&self, text: &[u8], part: &[u8]) -> i64 {
+        text::split(text, part).count() as i64 - 1
+    }
+
+    #[inline(never)]
+    fn edit(&self, function: Text, args: &'a [Term]) -> Option<&'a [u8]> {
+        let (scratch, text) = (self.scratch, self.text_of(&args[0])?);
+        match function {
+            Text::Concat => scratch.build(|| {
+                scratch.append(text)?;
+                args[1..].iter().try_for_each(|term| scratch.append(self.text_of(term)?))
+            }),
+            Text::Lower if text::is_ascii(text) => {
+                scratch.written(|to| to.extend(text.iter().map(u8::to_ascii_lowercase)))
+            }
+            Text::Upper if text::is_ascii(text) => {
+                scratch.written(|to| to.extend(text.iter().map(u8::to_ascii_uppercase)))
+            }
+            Text::Lower | Text::Upper => {
+                let text = self.to_unicode(text)?;
+                scratch.written(|to| text::change_case(text, matches!(function, Text::Upper), to))
+            }
+            Text::Trim => Some(text.trim_ascii()),
+            Text::Substring => {
+                let rest = &text[text::skip(text, self.index(&args[1])?)..];
+                let Some(length) = args.get(2) else { return Some(rest) };
+                Some(&rest[..text::skip(rest, self.index(length)?)])
+            }
+            Text::SplitPart => text::split(text, self.separator(&args[1])?).nth(self.index(&args[2])?),
+            Text::Replace => {
+                let (mut pieces, new) = (text::split(text, self.separator(&args[1])?), self.text_of(&args[2])?);
+                scratch.build(|| {
+                    scratch.append(pieces.next()?)?;
+                    pieces.try_for_each(|piece| scratch.append(new).and_then(|()| scratch.append(piece)))
+                })
+            }
+        }
+    }
+
+    #[inline(never)]
+    fn replace_matches(&self, text: &str, pattern: &Pattern, pieces: &[(Vec<u8>, Option<usize>)]) -> Option<&'a [u8]> {
+        let scratch = self.scratch;
+        scratch.build(|| {
+            let (mut done, mut from) = (None, 0); // the end of the last match; the start of the next search
+            while let Some((start, end)) = (from <= text.len()).then(|| pattern.search(text, from)).flatten() {
+                // An empty match directly after another does not count.
+                if done != Some(end) {
+                    scratch.append(&text.as_bytes()[done.unwrap_or(0)..start])?;
+                    for (plain, group) in pieces {
+                        scratch.append(plain)?;
+                        scratch.append(group.and_then(|group| pattern.group(text, group)).unwrap_or_default())?;
+                    }
+                    done = Some(end);
+                }
+                from = if start < end { end } else { end + text[end..].chars().next().map_or(1, char::len_utf8) };
+            }
+            scratch.append(&text.as_bytes()[done.unwrap_or(0)..])
+        })
+    }
+}
+
+#[inline(never)]
+fn clock(function: Clock, time: i64) -> i64 {
+    match function {
+        Clock::Year => Date::of(time).year.into(),
+        Clock::Month => Date::of(time).month.into(),
+        Clock::Day => Date::of(time).day.into(),
+        Clock::Weekday => time::weekday(time),
+        Clock::Part(unit, count) => time.div_euclid(unit).rem_euclid(count),
+        Clock::StartOfYear => Date { month: 1, day: 1, ..Date::of(time) }.start(),
+        Clock::StartOfMonth => Date { day: 1, ..Date::of(time) }.start(),
+        Clock::StartOfWeek => (time.div_euclid(DAY) - time::weekday(time) + 1) * DAY,
+        Clock::StartOf(period) => time - time.rem_euclid(period),
+    }
+}

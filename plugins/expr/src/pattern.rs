@@ -1,0 +1,65 @@
+//! Regular expressions. The library takes tens of nanoseconds per byte, so a search skips to the first place at which a
+//! match can begin.
+
+use crate::text::position;
+use regex_lite::{CaptureLocations, Regex};
+use std::cell::RefCell;
+
+pub struct Pattern {
+    regex: Regex,
+    /// Every match has this text, at most `lead` bytes after its start.
+    literal: Vec<u8>,
+    lead: usize,
+    groups: RefCell<CaptureLocations>, // of the last search
+}
+
+impl Pattern {
+    #[inline(never)]
+    pub fn new(text: &str) -> Result<Box<Self>, regex_lite::Error> {
+        let regex = Regex::new(text)?;
+        let (lead, literal) = required_literal(text.as_bytes()).unwrap_or_default();
+        Ok(Box::new(Pattern { groups: regex.capture_locations().into(), regex, literal: literal.into(), lead }))
+    }
+
+    /// The number of the last group.
+    pub fn groups(&self) -> usize {
+        self.regex.captures_len() - 1
+    }
+
+    fn earliest(&self, text: &str, from: usize) -> Option<usize> {
+        if self.literal.is_empty() {
+            return Some(from);
+        }
+        let start = position(text.as_bytes(), from, &self.literal)?.saturating_sub(self.lead);
+        Some(text.floor_char_boundary(start).max(from))
+    }
+
+    pub fn is_match(&self, text: &str) -> bool {
+        self.earliest(text, 0).is_some_and(|start| self.regex.is_match_at(text, start))
+    }
+
+    /// Returns the start and end of the first match from a character on.
+    pub fn search(&self, text: &str, from: usize) -> Option<(usize, usize)> {
+        let found = self.regex.captures_read_at(&mut self.groups.borrow_mut(), text, self.earliest(text, from)?)?;
+        Some((found.start(), found.end()))
+    }
+
+    /// A group of the last match in the text.
+    pub fn group<'a>(&self, text: &'a str, number: usize) -> Option<&'a [u8]> {
+        self.groups.borrow().get(number).map(|(start, end)| &text.as_bytes()[start..end])
+    }
+}
+
+/// Recognizes a pattern that begins with plain characters, or with a choice of them as in `(&|^)id=`.
+fn required_literal(pattern: &[u8]) -> Option<(usize, &[u8])> {
+    let is_plain = |c: &u8| c.is_ascii_alphanumeric() || b" !\"#%&',-/:;<=>@_~".contains(c);
+    let (mut lead, mut rest) = (0, pattern);
+    if let Some(group) = pattern.strip_prefix(b"(?:").or(pattern.strip_prefix(b"(")) {
+        let length = group.iter().take_while(|c| is_plain(c) || matches!(c, b'|' | b'^')).count();
+        lead = group[..length].split(|&c| c == b'|').map(<[u8]>::len).max()?;
+        rest = group[length..].strip_prefix(b")")?;
+    }
+    let length = rest.iter().take_while(|c| is_plain(c)).count();
+    let last_is_optional = matches!(rest.get(length), Some(b'?' | b'*' | b'{'));
+    (!rest.contains(&b'|')).then_some((lead, &rest[..length.checked_sub(last_is_optional.into())?]))
+}

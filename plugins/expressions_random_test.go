@@ -1,0 +1,177 @@
+//go:build !race
+
+package plugins_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/big"
+	"math/rand/v2"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+)
+
+func anyText(rng *rand.Rand, choices ...string) string { return choices[rng.IntN(len(choices))] }
+
+// randomDecimal favors the lengths and digits at which the arithmetic changes its method, carries or overflows.
+func randomDecimal(rng *rand.Rand) string {
+	digits := func() string {
+		alphabet, text := anyText(rng, "0123456789", "0123456789", "9", "05", "0"), ""
+		for range 1 + rng.IntN([]int{3, 10, 21}[rng.IntN(3)]) {
+			text += string(alphabet[rng.IntN(len(alphabet))])
+		}
+		return text
+	}
+	text := strings.TrimLeft(digits(), "0")
+	if text == "" {
+		text = "0"
+	}
+	return anyText(rng, "", "-") + text + anyText(rng, "", "."+digits()) + anyText(rng, "", "", "", fmt.Sprint("e", rng.IntN(50)-30))
+}
+
+func rational(text string) *big.Rat {
+	r, _ := new(big.Rat).SetString(text)
+	return r
+}
+
+// decimal rounds half away from zero. It returns nil for a number that is out of range.
+func decimal(r *big.Rat, places int) *big.Rat {
+	if r = rational(r.FloatString(places)); new(big.Rat).Abs(r).Cmp(rational("1e20")) >= 0 {
+		return nil
+	}
+	return r
+}
+
+func TestArithmeticAgreesWithBigRationals(t *testing.T) {
+	quotient := func(a, b *big.Rat) *big.Rat { return new(big.Rat).Quo(a, b) }
+	for expression, model := range map[string]func(a, b *big.Rat) *big.Rat{
+		"value.a + value.b": new(big.Rat).Add, "value.a - value.b": new(big.Rat).Sub, "value.a * value.b": new(big.Rat).Mul,
+		"value.a / value.b": quotient,
+		"value.a % value.b": func(a, b *big.Rat) *big.Rat {
+			q := quotient(a, b)
+			q.SetInt(new(big.Int).Quo(q.Num(), q.Denom()))
+			return q.Sub(a, q.Mul(q, b))
+		},
+		"round(max(value.a, value.b), 2)": func(a, b *big.Rat) *big.Rat {
+			if a.Cmp(b) < 0 {
+				a = b
+			}
+			return rational(a.FloatString(2))
+		},
+		"floor(value.a + 0 * value.b)": func(a, _ *big.Rat) *big.Rat { return new(big.Rat).SetInt(new(big.Int).Div(a.Num(), a.Denom())) },
+	} {
+		rng := rand.New(rand.NewPCG(1, 2))
+		var pairs []string
+		for range 5000 {
+			x, y, want := randomDecimal(rng), randomDecimal(rng), "rejected 2: value: "+outOfRange
+			switch a, b := decimal(rational(x), 18), decimal(rational(y), 18); {
+			case a == nil || b == nil:
+			case b.Sign() == 0 && strings.ContainsAny(expression, "/%"):
+				want = "rejected 2: value: division by zero"
+			default:
+				if result := decimal(model(a, b), 18); result != nil {
+					want = strings.TrimSuffix(strings.TrimRight(result.FloatString(18), "0"), ".")
+				}
+			}
+			pairs = append(pairs, `{"a":`+x+`,"b":`+y+`}`, want)
+		}
+		t.Run(expression, func(t *testing.T) { becomes(t, load(t, "compute", `{"value":`+quoted(expression)+`}`), pairs...) })
+	}
+}
+
+func TestTimesAgreeWithGo(t *testing.T) {
+	g := load(t, "compute", `{"value":"concat(formatTime(value.ms), ' ', parseTime(value.text), ' ', year(value.ms), ' ', `+
+		`month(value.ms), ' ', day(value.ms), ' ', hour(value.ms), ' ', minute(value.ms), ' ', second(value.ms), ' ', weekday(value.ms), ' ', `+
+		`truncateTime(value.ms, 'year'), ' ', truncateTime(value.ms, 'month'), ' ', truncateTime(value.ms, 'week'))"}`)
+	rng := rand.New(rand.NewPCG(3, 4))
+	var pairs []string
+	for range 5000 {
+		at := time.Date(2+rng.IntN(9997), time.Month(1+rng.IntN(12)), 1, 0, 0, 0, 0, time.UTC)
+		if rng.IntN(2) == 0 { // around the leap day
+			at = time.Date(at.Year()/100*100+4*rng.IntN(2), 3, 1, 0, 0, 0, 0, time.UTC).AddDate(100*max(0, 1-at.Year()/100), 0, 0)
+		}
+		at = at.Add(time.Duration(rng.Int64N(6*86_400_000)-3*86_400_000) * time.Millisecond)
+		year, month, day := at.Date()
+		weekday := (int(at.Weekday())+6)%7 + 1
+		start := func(month time.Month, day int) int64 {
+			return time.Date(year, month, day, 0, 0, 0, 0, time.UTC).UnixMilli()
+		}
+		text := at.In(time.FixedZone("", (rng.IntN(97)-48)*900)).Format(time.RFC3339Nano)
+		pairs = append(pairs, fmt.Sprintf(`{"ms":%d,"text":%q}`, at.UnixMilli(), text), quoted(strings.TrimSpace(fmt.Sprintln(
+			at.Format("2006-01-02T15:04:05.000Z"), at.UnixMilli(), year, int(month), day, at.Hour(), at.Minute(), at.Second(), weekday,
+			start(1, 1), start(month, 1), start(month, day-weekday+1)))))
+	}
+	becomes(t, g, pairs...)
+}
+
+// A search skips to a literal of its pattern, which must not change the matches.
+func TestRegularExpressionsAgreeWithGo(t *testing.T) {
+	rng := rand.New(rand.NewPCG(5, 6))
+	for range 300 {
+		pattern := anyText(rng, "", "", "(a|^)", "(?:ab|=)", "(b)", "(b)?", "(?i)", "^", "(é|a)")
+		for range 1 + rng.IntN(4) {
+			pattern += anyText(rng, "a", "b", "=", "ab", "a?", "b*", "a+", "b{0,2}", "[^=]", "|", `\b`, "é", "$")
+		}
+		model := regexp.MustCompile(pattern)
+		var pairs []string
+		for range 30 {
+			text := ""
+			for range rng.IntN(9) {
+				text += anyText(rng, "a", "b", "=", "é", "A")
+			}
+			pairs = append(pairs, `{"s":"`+text+`"}`, fmt.Sprintf(`"%s %t"`, model.ReplaceAllString(text, "[$0]"), model.MatchString(text)))
+		}
+		expression := fmt.Sprintf(`concat(replaceRegex(value.s, '%s', '[$0]'), ' ', value.s matches '%[1]s')`, pattern)
+		if becomes(t, load(t, "compute", `{"value":`+quoted(expression)+`}`), pairs...); t.Failed() {
+			t.Fatal(pattern)
+		}
+	}
+}
+
+func randomExpression(rng *rand.Rand, depth int) string {
+	if depth == 0 {
+		return anyText(rng, "value.n", "value.s", "value.e", "value.o", "value.z", "value.tags", "value.items.price", "value", "key", "timestamp",
+			"headers.retries", "0", "-1", "2.5", "1e19", "1h", "''", "'é'", "'%Y'", "'(a)'", "true", "null")
+	}
+	inner := func() string { return randomExpression(rng, rng.IntN(depth)) }
+	switch rng.IntN(4) {
+	case 0:
+		return "(" + inner() + anyText(rng, " + ", " - ", " * ", " / ", " % ", " == ", " < ", " contains ", " endsWith ") + inner() + ")"
+	case 1:
+		return anyText(rng, "lower", "length", "string", "json", "number", "round", "year", "formatTime", "trim", "-") + "(" + inner() + ")"
+	case 2:
+		return anyText(rng, "coalesce", "concat", "count", "min", "round", "substring", "extract", "parseTime") + "(" + inner() + "," + inner() + ")"
+	}
+	return anyText(rng, "replace(", "splitPart(", "substring(", "if(key exists and 1 != ") + inner() + "," + inner() + "," + inner() + ")"
+}
+
+// Any text is either refused with a reason, or gives valid JSON or a rejection. It never traps.
+func TestRandomExpressions(t *testing.T) {
+	rng, accepted := rand.New(rand.NewPCG(7, 8)), 0
+	for range 1500 {
+		text := []rune(randomExpression(rng, 4))
+		if at := rng.IntN(len(text)); rng.IntN(2) == 0 {
+			damage := anyText(rng, "", "(", ")", "[", "]", "'", `\`, ".", "-", ",", "é", "1e", " not ", " in ", " or ", "[*]")
+			text = []rune(string(text[:at]) + damage + string(text[min(len(text), at+rng.IntN(9)):]))
+		}
+		t.Run("", func(t *testing.T) { // frees the instance
+			g, err := start(t, "compute", `{"value":`+quoted(string(text))+`}`)
+			if err != nil {
+				if !strings.Contains(err.Error(), "at character") {
+					t.Errorf("%s: %v", string(text), err)
+				}
+				return
+			}
+			accepted++
+			result := g.Run(sample)
+			if v := result.Verdicts[0]; v.Failed || len(result.Own) == 1 && !json.Valid(result.Own[0].Value) {
+				t.Errorf("%s: %q, %+v", string(text), fates(result), v)
+			}
+		})
+	}
+	if accepted < 300 {
+		t.Errorf("only %d expressions are valid", accepted)
+	}
+}
