@@ -19,7 +19,7 @@ type step struct {
 	builtin.Plugin
 	plugin  string // the name of a built-in plugin, or ""
 	keyHash bool   // see serde.Stage.KeyHash
-	rekey   string // the setting "tombstones" of rekey
+	rekey   string // the setting "tombstones" of rekey or compute
 	since   int64  // see schema.Path.Since
 
 	earlyRekey bool // see builtin.KeepsTombstones

@@ -14,9 +14,9 @@ import (
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
-// followsTombstones reports whether a stage is a rekey that should give each tombstone the key of its row.
+// followsTombstones reports whether a stage is a rekey or compute that must read the old key to give each tombstone the key of its row.
 func (s step) followsTombstones() bool {
-	return s.plugin == "rekey" && (s.rekey == "" || s.rekey == "rekey")
+	return s.KeyFromRow && (s.rekey == "" || s.rekey == "rekey")
 }
 
 // hidesOldKeys reports whether the stages mask data and replace the keys of rows. The old key of a tombstone could then show
@@ -67,7 +67,7 @@ func (all steps) tombstones(index int) *serde.Tombstones {
 		return nil
 	}
 	t := &serde.Tombstones{Always: slices.ContainsFunc(all[:index], func(s step) bool { return s.Decodes() })}
-	for _, path := range s.Paths {
+	for _, path := range s.KeyPaths {
 		field := all[:index].keyField(path.Readings)
 		if field.From == nil && s.rekey == "rekey" { // the user vouches for the earlier stages
 			field = serde.KeyField{From: path.Readings}

@@ -187,7 +187,8 @@ func (s *stage) reportRuns(ctx context.Context) {
 // consequence says what would become of the records that the stage fails on or rejects, and what to do.
 func (s *stage) consequence(failed bool) string {
 	fix := "; correct the stage"
-	if failed && s.Stage.Decode && s.Stage.Encode == "" && slices.Contains([]string{"lookup", "enrich", "rename", "project"}, s.builtin) {
+	reshapes := slices.Contains([]string{"lookup", "enrich", "rename", "project", "compute"}, s.builtin)
+	if failed && s.Stage.Decode && s.Stage.Encode == "" && reshapes {
 		fix = "; set encode if the output needs another schema, or correct the stage"
 	}
 	switch policy := s.Stage.OnError; {

@@ -122,7 +122,7 @@ func (s *stage) checkExists(ctx context.Context, topic string) {
 func (s *stage) checkSchemas(ctx context.Context, d *destination, out format) {
 	config, _ := s.check.config(ctx, d.topic)
 	if source, _ := s.check.config(ctx, s.Topic); config.KeySubject != "" && s.records == 0 &&
-		(s.First && source.KeySubject == "" || s.builtin == "rekey") {
+		(s.First && source.KeySubject == "" || s.setsKeys()) {
 		s.findings.add("topic %q requires a key schema of subject %q, but nothing gives the output's keys a schema; "+
 			"require it of the source too and keep the keys, or write to a topic that requires none", d.topic, config.KeySubject)
 	}

@@ -64,6 +64,23 @@ func TestStagesAreComparedWithSchemas(t *testing.T) {
 		`dead-letter topic "other" requires a schema`)
 }
 
+func TestComputeIsChecked(t *testing.T) {
+	t.Parallel()
+	f := start(t)
+	compute, split := f.plugin("compute"), f.plugin("split")(`{}`, false)
+	f.register("paid-value", "card")
+	f.topic("paid", "value.schema.subject=paid-value")
+	f.want(f.view("paid", compute(`{"key":"upper(key)"}`, false)))
+	f.want(f.view("paid", compute(`{"set":{"card":"'x'"}}`, false)), missingDecode)
+	f.want(f.view("paid", compute(`{"set":{"card":"upper(value.crad)"}}`, true)), `has no field "value.crad"`)
+	f.want(f.view("paid", compute(`{"remove":["crad"]}`, true)), `has no field "crad"`)
+
+	f.topic("lists")
+	f.topic("table", "cleanup.policy=compact")
+	f.want(f.derivation("lists", "table", split, compute(`{"key":"value.id"}`, false)))
+	f.want(f.derivation("lists", "table", split, compute(`{"set":{"a":1}}`, false)), "which have the same key")
+}
+
 func TestConfiguredRoutesAndSplitsNeedNoRecords(t *testing.T) {
 	t.Parallel()
 	f := start(t)

@@ -50,8 +50,9 @@ func (s *stage) examineOutput(ctx context.Context) {
 // parsesValues reports whether the stage looks into values. A condition on a header gets values only to recognize
 // tombstones.
 func (s *stage) parsesValues() bool {
-	if conditions := builtin.Conditions(s.builtin, s.Stage.Config); conditions != nil {
-		return slices.ContainsFunc(conditions, func(c string) bool { return len(builtin.ValueOperands(s.builtin, c)) > 0 })
+	if conditions := builtin.Conditions(s.builtin, s.Stage.Config); conditions != nil || s.builtin == "compute" {
+		return builtin.EditsValues(s.builtin, s.Stage.Config) ||
+			slices.ContainsFunc(conditions, func(c string) bool { return len(builtin.ValueOperands(s.builtin, c)) > 0 })
 	}
 	return s.ReadsValue && !builtin.IgnoresValues(s.builtin, s.Stage.Config)
 }
@@ -88,8 +89,10 @@ func (s *stage) output() format {
 
 // sharesKeys reports whether a built-in split has given several outputs the same key.
 func (s *stage) sharesKeys() bool {
-	return s.builtin == "split" || s.afterSplit && s.builtin != "" && s.builtin != "rekey" && !s.PlainOutputs
+	return s.builtin == "split" || s.afterSplit && s.builtin != "" && !s.setsKeys() && !s.PlainOutputs
 }
+
+func (s *stage) setsKeys() bool { return builtin.Describe(s.builtin, s.Stage.Config).SetsKeys }
 
 func (s *stage) checkView() {
 	if s.builtin == "split" || s.splits {

@@ -53,7 +53,7 @@ type Field struct {
 var pathSettings = map[string][]string{
 	"redact": {"remove", "mask", "hash"}, "pii": {"fields"}, "project": {"fields"}, "rename": {"fields"},
 	"cast": {"fields"}, "split": {"field"}, "rekey": {"fields"}, "enrich": {"by"}, "sample": {"by"}, "dedupe": {"by"},
-	"unique": {"by"}, "aggregate": {"by", "fields"}, "convert": {"columns"}, "lookup": {"key"},
+	"unique": {"by"}, "aggregate": {"by", "fields"}, "convert": {"columns"}, "lookup": {"key"}, "compute": {"remove"},
 }
 
 // Fields returns the fields of the value that a plugin reads with a configuration, except those in conditions and
@@ -121,10 +121,10 @@ func HashesKeys(name string, config []byte) bool {
 	return name == "pii" && json.Unmarshal(config, &settings) == nil && settings["keys"] == true
 }
 
-// Tombstones returns the setting of that name in a configuration of rekey, or "".
+// Tombstones returns the setting of that name in a configuration of rekey or compute, or "".
 func Tombstones(name string, config []byte) string {
 	var settings struct{ Tombstones string }
-	if name == "rekey" {
+	if name == "rekey" || name == "compute" {
 		_ = json.Unmarshal(config, &settings) // the plugin refuses a wrong configuration
 	}
 	return settings.Tombstones

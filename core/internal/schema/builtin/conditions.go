@@ -3,13 +3,19 @@ package builtin
 import (
 	"encoding/json"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/wasmill/wasmill/core/internal/schema"
 )
 
-// Conditions returns the conditions of the plugins filter, route and cel, and nil for any other.
+// Conditions returns the conditions of the plugins filter, route and cel, the expressions of compute, and nil for any other.
 func Conditions(plugin string, config []byte) []string {
+	if plugin == "compute" {
+		var s settings
+		_ = json.Unmarshal(config, &s) // the plugin refuses a wrong configuration
+		return computeExpressions(s)
+	}
 	var settings struct {
 		Keep   string
 		Routes []struct{ When string }
@@ -24,25 +30,23 @@ func Conditions(plugin string, config []byte) []string {
 	return conditions
 }
 
-// The patterns match a string, or else a name with its members. In CEL, a last member before a parenthesis is a method,
-// and brackets count only around a literal.
 const stringLiteral = `'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"`
 
+// A token of CEL is a string, or else a name with its members. A last member before a parenthesis is a method, and brackets
+// count only around a literal.
 var (
-	conditionToken = regexp.MustCompile(stringLiteral + `|[^\s()\[\],=!<>'"]+(?:\[(?:\*?|` + stringLiteral + `)\][^\s()\[\],=!<>'"]*)*`)
-	celToken       = regexp.MustCompile(stringLiteral + `|[\w.]+(?:\[(?:` + stringLiteral + `|\d+)\][\w.]*)*\(?`)
-	celIndex       = regexp.MustCompile(`\[\d+\]`)
-	celMacro       = regexp.MustCompile(`\.(all|exists|exists_one|filter|map)\($`)
+	celToken = regexp.MustCompile(stringLiteral + `|[\w.]+(?:\[(?:` + stringLiteral + `|\d+)\][\w.]*)*\(?`)
+	celIndex = regexp.MustCompile(`\[\d+\]`)
+	celMacro = regexp.MustCompile(`\.(all|exists|exists_one|filter|map)\($`)
 )
 
 // ValueOperands returns the operands of a condition that are the value or one of its fields.
 func ValueOperands(plugin, condition string) (operands []string) {
-	tokens := conditionToken
-	if plugin == "cel" {
-		tokens = celToken
+	if plugin != "cel" {
+		return slices.DeleteFunc(tokens(condition), func(t string) bool { return !isValueOperand(t) })
 	}
 	lists, list := map[string]string{}, "" // what the variables of macros range over; that of the next token
-	for _, token := range tokens.FindAllString(condition, -1) {
+	for _, token := range celToken.FindAllString(condition, -1) {
 		if list != "" {
 			lists[token], list = list, ""
 			continue
@@ -54,13 +58,11 @@ func ValueOperands(plugin, condition string) (operands []string) {
 		if end := strings.IndexAny(token, ".["); end > 0 && lists[token[:end]] != "" {
 			token = lists[token[:end]] + token[end:]
 		}
-		if plugin == "cel" {
-			token = celIndex.ReplaceAllString(token, "")
-		}
+		token = celIndex.ReplaceAllString(token, "")
 		if macro {
 			list = token
 		}
-		if token == "value" || strings.HasPrefix(token, "value.") || strings.HasPrefix(token, "value[") || strings.HasPrefix(token, "$") {
+		if isValueOperand(token) {
 			operands = append(operands, token)
 		}
 	}
@@ -77,12 +79,18 @@ func testsOnlyPresence(condition, operand string) bool {
 // conditionPaths returns the fields of the value that the conditions of a plugin test.
 func conditionPaths(plugin string, config []byte) (paths []schema.Path) {
 	for _, condition := range Conditions(plugin, config) {
-		for _, operand := range ValueOperands(plugin, condition) {
-			if path, err := schema.ParsePath(operand); err == nil && operand != "value" && operand != "$" {
-				path.Readings = path.Readings[len(path.Readings)-1:] // the root is mandatory
-				path.Compares = !testsOnlyPresence(condition, operand)
-				paths = append(paths, path)
-			}
+		paths = append(paths, operandPaths(plugin, condition)...)
+	}
+	return paths
+}
+
+// operandPaths returns the fields of the value that one condition or expression reads.
+func operandPaths(plugin, condition string) (paths []schema.Path) {
+	for _, operand := range ValueOperands(plugin, condition) {
+		if path, err := schema.ParsePath(operand); err == nil && !isWholeValue(operand) {
+			path.Readings = path.Readings[len(path.Readings)-1:] // the root is mandatory
+			path.Compares = !testsOnlyPresence(condition, operand)
+			paths = append(paths, path)
 		}
 	}
 	return paths

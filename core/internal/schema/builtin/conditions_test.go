@@ -13,6 +13,7 @@ func TestValueOperands(t *testing.T) {
 		{"filter", `value.a.b>=1 and not(value['x y'].z in ['value.no', "it's"])`, []string{"value.a.b", "value['x y'].z"}},
 		{"filter", `value.items[*].first-name == 'a\' value.no'`, []string{"value.items[*].first-name"}},
 		{"route", `headers.value == 'a' or headers['value'] exists or key contains 'value'`, nil},
+		{"filter", `1-value.a*$.b/-value.c%2e-1+value . d [ 'e f' ] [ ].g>value.é`, []string{"value.a", "$.b", "value.c", "value.d['e f'][].g", "value.é"}},
 		{"route", `value contains 'a'`, []string{"value"}},
 		{"cel", `value.items.exists(i, i.value > value.n-1) && value.size() > 0`, []string{"value.items", "value.items.value", "value.n", "value"}},
 		{"cel", `has(value.a) && key.startsWith('value.no')`, []string{"value.a"}},

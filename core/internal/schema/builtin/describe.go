@@ -14,6 +14,13 @@ type Plugin struct {
 	Paths, RowPaths []schema.Path
 	// Value and Row say where the parts of the value and of a row are in the output.
 	Value, Row schema.Mapping
+	// SetsKeys is set for rekey, and for a compute that replaces keys. KeyPaths are the fields that a key is made from.
+	SetsKeys bool
+	KeyPaths []schema.Path
+	// KeyFromRow says that a new key depends on more than the old one, so the key of a tombstone can be unknown.
+	KeyFromRow bool
+	// SetsTimestamps is set if the timestamps of the outputs are unrelated to those of the input.
+	SetsTimestamps bool
 }
 
 // Describe returns the description of a built-in plugin, or what is assumed about any other module if name is "". It
@@ -26,6 +33,10 @@ func Describe(name string, config []byte) Plugin {
 	}
 	var s settings
 	_ = json.Unmarshal(config, &s)
+	if name == "compute" {
+		p.compute(s)
+		return p
+	}
 	fields, use := Fields(name, config), schema.Read
 	if name == "redact" || name == "pii" {
 		use = schema.Hidden
@@ -38,6 +49,8 @@ func Describe(name string, config []byte) Plugin {
 	switch name {
 	case "redact", "cast":
 		p.replace(p.Paths...)
+	case "rekey":
+		p.SetsKeys, p.KeyPaths, p.KeyFromRow = true, p.Paths, true
 	case "enrich":
 		if field, ok := s["field"].(string); ok {
 			p.replace(schema.Path{Readings: [][]string{{field}}})

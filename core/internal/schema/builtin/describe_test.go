@@ -31,6 +31,14 @@ func TestSourcesOfOutputPaths(t *testing.T) {
 		{"lookup", `{"into":"c"}`, "mail", "[[mail]]", ""},
 		{"lookup", `{"fields":{"c":"after"}}`, "c.mail", "", "[[after mail]]"},
 		{"lookup", `{"into":"c","fields":["after.home"]}`, "c.home.city", "", "[[after home city]]"},
+		{"compute", `{"set":{"c":"value.x.y"}}`, "c.mail", "[[x y mail]]", ""},
+		{"compute", `{"set":{"c":"coalesce(value.x, value.y)"}}`, "c.mail", "[[x mail]][[y mail]]", ""},
+		{"compute", `{"set":{"c":"lower(value.x)"},"remove":["d"]}`, "c", "[[x]]", ""},
+		{"compute", `{"set":{"c":1},"remove":["d"]}`, "d", "", ""},
+		{"compute", `{"set":{"c":1},"remove":["d"]}`, "e", "[[e]]", ""},
+		{"compute", `{"value":{"c":"json(value)"}}`, "c.mail", "[[mail]]", ""},
+		{"compute", `{"value":{"c":"value.c"}}`, "e", "", ""},
+		{"compute", `{"value":"(value.orders)"}`, "mail", "[[orders mail]]", ""},
 		{"aggregate", `{}`, "count", "", ""},
 		{"", `{}`, "c.mail", "[[c mail]]", "[[c mail]][[mail]]"},
 	} {
@@ -48,10 +56,26 @@ func TestConditionsAndSchemasNameFields(t *testing.T) {
 		{"filter", `{"keep":"value.a.b == 1 or $['c d'] exists or value contains 'x'"}`, "[[a b]][[c d]]"},
 		{"route", `{"routes":[{"when":"value.a == 1"},{"when":"key == 'value.b'"}]}`, "[[a]]"},
 		{"cel", `{"keep":"value.l.exists(i, has(i.n))"}`, "[[l]][[l n]]"},
+		{
+			"compute", `{"key":["value.k"],"headers":{"h":"value.h"},"timestamp":"value.t","set":{"a":"value.b + 1"},"remove":["c"]}`,
+			"[[k]][[h]][[t]][[b]][[a]][[c]]",
+		},
 		{"validate", `{"schema":{"properties":{"a":{"items":{"properties":{"b":true}}}}}}`, "[[a]][[a b]]"},
 	} {
 		if got := readings(Describe(c.name, []byte(c.config)).Paths); got != c.want {
 			t.Errorf("%s %s: got %s, want %s", c.name, c.config, got, c.want)
+		}
+	}
+}
+
+func TestKeysOfCompute(t *testing.T) {
+	for config, want := range map[string]string{
+		`{"set":{"key":"value.a"}}`: "false false ", `{"key":"concat(topic, 'value.a', key)"}`: "true false ", `{"key":1}`: "true false ",
+		`{"key":["key","-value.a"],"set":{"b":"value.b"}}`: "true true [[a]]", `{"key":"headers['a']"}`: "true true ",
+		`{"key":"partition"}`: "true true ", `{"key":"day(timestamp)"}`: "true true ", `{"key":"value"}`: "true true ",
+	} {
+		if p := Describe("compute", []byte(config)); fmt.Sprint(p.SetsKeys, p.KeyFromRow, " ", readings(p.KeyPaths)) != want {
+			t.Errorf("%s: got %+v, want %s", config, p, want)
 		}
 	}
 }

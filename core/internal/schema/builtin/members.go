@@ -65,31 +65,26 @@ func redactedMembers(settings map[string]any, config []byte) (names []string) {
 	return names
 }
 
-// token matches the strings, words and other characters of a condition; see plugins/expr/src/lexer.rs.
-var token = regexp.MustCompile(`(?s)'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|[\w$@-]+|\S`)
-
-// testedMembers returns nil if a condition may depend on the whole value, or has a regular expression, whose cost has
-// no useful bound.
+// testedMembers returns nil if a condition may depend on the whole value, or has a regular expression or a replacement,
+// whose cost has no useful bound.
 func testedMembers(conditions []string) (names []string) {
 	for _, condition := range conditions {
-		tokens := append(token.FindAllString(condition, -1), " ", " ")
-		for i, t := range tokens {
-			switch {
-			case t[0] >= utf8.RuneSelf, t == "matches":
-				return nil
-			case t != "value" && t != "$", i > 0 && tokens[i-1] == ".":
-			case tokens[i+1] == ".":
-				names = append(names, tokens[i+2])
-			case tokens[i+1] == "[" && isPlainString(tokens[i+2]):
-				names = append(names, tokens[i+2][1:len(tokens[i+2])-1])
-			default:
+		for _, t := range tokens(condition) {
+			if slices.Contains([]string{"matches", "extract", "replace", "replaceRegex"}, t) {
 				return nil
 			}
+			if !isValueOperand(t) {
+				continue
+			}
+			found := firstMember.FindStringSubmatch(t)
+			if found == nil {
+				return nil
+			}
+			names = append(names, found[1]+found[2]+found[3])
 		}
 	}
 	return names
 }
 
-func isPlainString(token string) bool {
-	return len(token) >= 2 && (token[0] == '\'' || token[0] == '"') && !strings.Contains(token, `\`)
-}
+// firstMember matches an operand whose first key is plain ASCII, or is in quotes and has no escapes.
+var firstMember = regexp.MustCompile(`^(?:value|\$)(?:\.([\w$@-]+)|\['([^'\\]*)'\]|\["([^"\\]*)"\])(?:$|[.\[])`)
