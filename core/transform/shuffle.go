@@ -122,6 +122,9 @@ func shuffleStages(all steps) []shuffle.Stage {
 	stages := make([]shuffle.Stage, len(all))
 	for i, s := range all {
 		stages[i] = shuffle.Stage{Plugin: s.plugin, Config: s.Stage.Config, Stateful: s.StateName != "", KeepsKeys: s.Stage.KeepsKeys}
+		if s.SetsKeys {
+			stages[i].Plugin = "rekey"
+		}
 	}
 	return stages
 }

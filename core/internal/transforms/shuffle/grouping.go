@@ -10,7 +10,7 @@ import (
 
 // Stage is what Analyze needs to know of a stage.
 type Stage struct {
-	Plugin    string // the built-in plugin; empty for any other module
+	Plugin    string // the built-in plugin; empty for any other module. A compute that sets keys is "rekey"
 	Config    json.RawMessage
 	Stateful  bool
 	KeepsKeys bool // see metadata.Stage
@@ -25,8 +25,8 @@ func Has(stages []Stage, plugin string) bool {
 
 // keepKeys are the plugins that never change a key. Any other module may.
 var keepKeys = []string{
-	"cast", "cel", "convert", "dedupe", "enrich", "filter", "lookup", "pass", "project", "redact", "rename", "route", "sample",
-	"split", "unique", "validate",
+	"cast", "cel", "compute", "convert", "dedupe", "enrich", "filter", "lookup", "pass", "project", "redact", "rename", "route",
+	"sample", "split", "unique", "validate",
 }
 
 func (s Stage) setting(name string) any {
