@@ -46,7 +46,7 @@ func loadBuiltins(t *testing.T) *builtins {
 		}
 	})
 	b := &builtins{engine: e, modules: &store{wasm: map[string][]byte{}}}
-	for _, name := range []string{"aggregate", "filter", "lookup", "rekey", "route", "split", "unique"} {
+	for _, name := range []string{"aggregate", "compute", "filter", "lookup", "rekey", "route", "split", "unique"} {
 		wasm, err := plugins.Module(name)
 		if err != nil {
 			t.Fatal(err)

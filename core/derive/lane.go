@@ -133,6 +133,7 @@ func (s *stretch) observe(result *pipeline.Result, first, end int) {
 		s.reaches.lastRecord = time.Now()
 	}
 	times := streamtime.Times{Lane: s.reaches.Lane, Bounded: s.through.Partitioning().Joins}
+	times.Shifted = times.Shifted || s.through.SetsTimestamps()
 	times.Observe(s.source, result, first, end, s.ticks())
 	s.reaches.Lane = times.Lane
 	s.reaches.Shifted = s.reaches.Shifted && !s.through.Partitioning().Forwards

@@ -173,6 +173,9 @@ func (l *Loader) compile(ctx context.Context, spec Spec, logger *slog.Logger) (_
 			return nil, err
 		}
 	}
+	from, to := spec.part()
+	loaded, _ := l.describeAll(ctx, l.Image(), spec.Stages[from:to]) // compileStages has reported the errors
+	p.setsTimestamps = slices.ContainsFunc(loaded, func(s step) bool { return s.SetsTimestamps })
 	if p.partitioning, err = l.partitioningOf(ctx, spec); err != nil {
 		p.Release()
 		return nil, err

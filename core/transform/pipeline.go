@@ -32,7 +32,8 @@ type Pipeline struct {
 	tables       *bindings     // of the stages of run
 	partitioning *Partitioning // nil outside a derivation
 
-	encodesInput bool // see Spec.encodesInput
+	encodesInput   bool // see Spec.encodesInput
+	setsTimestamps bool
 
 	allWrites bool         // see metadata.Pipeline
 	bypassed  atomic.Int64 // see NoteBypass
@@ -41,6 +42,10 @@ type Pipeline struct {
 	views       *viewCache // nil unless this is a stored view
 	sharedUntil time.Time  // results are cached until then; guarded by views.mu
 }
+
+// SetsTimestamps reports whether a stage is known to replace timestamps. The time of the input then says nothing about later
+// outputs, even before the first of them.
+func (p *Pipeline) SetsTimestamps() bool { return p.setsTimestamps }
 
 // newPipeline is a pipeline that its owner holds. run is nil when err says why there is none.
 func newPipeline(version uint64, run *pipeline.Pipeline, err error) *Pipeline {
