@@ -18,7 +18,7 @@ import (
 var (
 	redactors = []string{"redact", "pii"}
 	// concealers may hide any field. "" stands for every module that is not built in.
-	concealers = []string{"", "project"}
+	concealers = []string{"", "project", "compute"}
 	// pureFilters change no record that they pass.
 	pureFilters = []string{"filter", "sample"}
 	filters     = []string{"filter", "cel", "validate", "sample", "lookup"}
@@ -187,7 +187,7 @@ func uncovered(wanted, kept []redaction) (redaction, bool) {
 }
 
 func (es effects) redactions() (all []redaction) {
-	for _, e := range es {
+	for _, e := range es.those(func(e effect) bool { return slices.Contains(redactors, e.plugin) }) {
 		var paths []string
 		for _, p := range builtin.Describe(e.plugin, e.config).Paths {
 			if p.Use == schema.Hidden {

@@ -44,6 +44,7 @@ func TestStoredRecordsAreNotExposed(t *testing.T) {
 		hash   = `redact {"hash":["email"],"key":"a-key-that-is-long-enough"}`
 		allow  = `project {"fields":{"id":"id"}}`
 		filter = `filter {"keep":"value.id > 5"}`
+		remove = `compute {"remove":["email"]}`
 		rename = `rename {"fields":{"mail":"email"}}`
 		join   = `lookup {"table":"mid","key":"key","fields":["id"]}`
 		wider  = `lookup {"table":"mid","key":"key","fields":["id","email"]}`
@@ -72,6 +73,7 @@ func TestStoredRecordsAreNotExposed(t *testing.T) {
 		"a hash enters a view":       {flow{fill(hash), show("pass")}, flow{fill("pass"), show(hash)}, "v"},
 		"a view's module changes":    {flow{fill("pass"), show(`custom {"v":1}`)}, flow{fill(rename), show(`custom {"v":2}`)}, "v"},
 		"an allow list moves":        {flow{fill("pass"), show(allow)}, flow{fill(allow), show("pass")}, "v"},
+		"a removal moves":            {flow{fill("pass"), show(remove)}, flow{fill(remove), show("pass")}, "v"},
 		"a filter moves":             {flow{fill("pass"), show(filter)}, flow{fill(filter), show("pass")}, "v"},
 		"a mask's renaming moves":    {flow{fill("pass"), show(rename, mask)}, flow{fill(rename), show(mask)}, "v"},
 		"a view is renamed":          {flow{fill("pass"), show(mask)}, flow{deletion("view", "v"), fill(rename), view("w", "mid", stages("pass"))}, "w"},
