@@ -80,7 +80,7 @@ type TopicConfig struct {
 
 	// Only an extended configuration sets these. Zero means no limit.
 	SegmentAge       time.Duration // at which the active segment is sealed
-	MaxCompactionLag time.Duration // how long DirtyRatio may delay the compaction of a record
+	MaxCompactionLag time.Duration // the age by which a record is compacted
 	MinInSync        int           // replicas that must have a write; never more than the majority, which always does
 	KeySubject       string        // the registry subject whose schemas keys must have; empty for none
 	ValueSubject     string        // likewise for values
@@ -310,15 +310,15 @@ func configError(faults []ConfigFault) error {
 // unknownKey is the reason for a key that does not exist, with the key that is most similar.
 func unknownKey(name string) string {
 	if _, extended := extendedKeys[name]; extended {
-		return "only a Kafka client or a manifest can set this key"
+		return "this key needs an extended configuration"
 	}
 	var names []string
 	for _, k := range configKeys {
 		names = append(names, k.name)
 	}
-	names = append(names, deadlineKeys...)
+	names = append(names, keySegmentMs, keyMaxCompactionLag) // the list omits the rarer extended keys
 	best, distance := "", 1+len(name)/2
-	for _, known := range names {
+	for _, known := range slices.Concat(names, slices.Sorted(maps.Keys(extendedKeys))) {
 		if len(name) > 2*len(known) {
 			continue // not similar, and a long name would cost time
 		}

@@ -26,11 +26,8 @@ const (
 	logAppendTime = "LogAppendTime"
 )
 
-// deadlineKeys are the extended keys that bound how long a record stays. The HTTP API accepts them.
-var deadlineKeys = []string{keySegmentMs, keyMaxCompactionLag}
-
-// SetsDeadline reports whether a command sets segment.ms or max.compaction.lag.ms.
-func SetsDeadline(c Command) bool {
+// SetsExtendedKey reports whether a command sets a key that only an extended configuration has, or compression.type.
+func SetsExtendedKey(c Command) bool {
 	var set map[string]string
 	switch c := c.(type) {
 	case CreateTopic:
@@ -38,7 +35,12 @@ func SetsDeadline(c Command) bool {
 	case AlterTopic:
 		set = given(c.Config)
 	}
-	return slices.ContainsFunc(deadlineKeys, func(key string) bool { _, found := set[key]; return found })
+	for key := range set {
+		if _, extended := extendedKeys[key]; extended || key == keyCompressionType {
+			return true
+		}
+	}
+	return false
 }
 
 // extendedKey is a key that only an extended configuration has.
@@ -180,14 +182,31 @@ func ParseExtendedConfig(set map[string]string) (TopicConfig, error) {
 			}
 		}
 	}
-	if c.MaxCompactionLag != 0 && c.MaxCompactionLag < c.CompactionLag {
-		if _, both := set[keyCompactionLag]; both {
-			faults = append(faults, ConfigFault{keyMaxCompactionLag, set[keyMaxCompactionLag],
-				"must be at least " + keyCompactionLag})
-		}
-		c.CompactionLag = c.MaxCompactionLag
+	switch _, both := set[keyCompactionLag]; {
+	case c.MaxCompactionLag == 0:
+	case !both: // the other half is the time for which a segment stays active
+		c.CompactionLag = min(c.CompactionLag, (c.MaxCompactionLag / 2).Truncate(time.Millisecond))
+	case c.MaxCompactionLag < c.CompactionLag:
+		faults = append(faults, ConfigFault{keyMaxCompactionLag, set[keyMaxCompactionLag], "must be at least " + keyCompactionLag})
 	}
 	return c, configError(faults)
+}
+
+// Deadline returns the topic's max.compaction.lag.ms, or 0 if it has none.
+func (t *Topic) Deadline() (deadline time.Duration) {
+	if text, set := t.Config[keyMaxCompactionLag]; set {
+		_ = setLimit(&deadline, strings.TrimSpace(text)) // it was checked when it was set
+	}
+	return deadline
+}
+
+// SetDeadline returns the command that sets a topic's max.compaction.lag.ms, or resets it if deadline is 0.
+func SetDeadline(topic string, deadline time.Duration) Command {
+	var text *string
+	if deadline > 0 {
+		text = new(strconv.FormatInt(deadline.Milliseconds(), 10))
+	}
+	return Extend(AlterTopic{Name: topic, Config: map[string]*string{keyMaxCompactionLag: text}})
 }
 
 func setsAppendTime(set map[string]string) bool {

@@ -12,6 +12,7 @@ const descriptions: Record<string, string> = {
   "delete.retention.ms": "Time that a tombstone is kept",
   "min.cleanable.dirty.ratio": "Fraction that starts compaction",
   "min.compaction.lag.ms": "Minimum age before compaction",
+  "max.compaction.lag.ms": "Deadline for erasing deleted and replaced values",
   "message.timestamp.after.max.ms": "How far a timestamp may be ahead",
   "message.timestamp.before.max.ms": "How far a timestamp may be behind",
   "message.timestamp.type": "Source of record timestamps",

@@ -33,7 +33,7 @@ func (svc *Topics) AlterPlaced(ctx context.Context, c metadata.AlterTopic) error
 func (svc *Topics) validateChange(ctx context.Context, c metadata.AlterTopic) error {
 	_, err := svc.carryOut(ctx, c.Name, Plan{ValidateOnly: true}, func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string) {
 		placed, replicas := placedChange(c)(image, unreachable)
-		return allowSubjects(placed), replicas
+		return allowExtended(placed), replicas
 	})
 	return err
 }
@@ -59,5 +59,5 @@ func (svc *Topics) AlterCommand(ctx context.Context, image *metadata.Image, name
 		return nil, err
 	}
 	c, err := svc.checkGrowth(ctx, image, c)
-	return allowSubjects(c), err
+	return allowExtended(c), err
 }

@@ -97,7 +97,7 @@ func (svc *Topics) place(ctx context.Context, topic string, command func(image *
 		if err != nil {
 			return err
 		}
-		err = svc.serve(ctx, allowSubjects(c), topic)
+		err = svc.serve(ctx, allowExtended(c), topic)
 		if tries < maxPlacements && errcode.Is(err, errcode.InvalidReplicaAssignment) {
 			continue
 		}

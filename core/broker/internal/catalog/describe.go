@@ -16,8 +16,8 @@ import (
 func (t *TopicState) Describe() api.Topic {
 	info := shape.Topic(t.Meta)
 	info.Effective = t.Config.Map()
-	for _, key := range []string{"key.schema.subject", "value.schema.subject", "segment.ms", "max.compaction.lag.ms"} {
-		if value, set := t.Meta.Config[key]; set {
+	for key, value := range t.Meta.Config {
+		if _, hasDefault := info.Effective[key]; !hasDefault {
 			info.Effective[key] = value
 		}
 	}

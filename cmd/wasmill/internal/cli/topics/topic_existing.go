@@ -24,7 +24,7 @@ func (a commands) reportExisting(t *client.Topic, spec client.TopicSpec) {
 		differ("replication", t.Replication, spec.Replication)
 	}
 	for _, key := range slices.Sorted(maps.Keys(spec.Config)) {
-		if actual := cmp.Or(t.Effective[key], t.Config[key]); !sameSetting(actual, spec.Config[key]) {
+		if actual := cmp.Or(t.Config[key], t.Effective[key]); !sameSetting(actual, spec.Config[key]) {
 			differ(key, cmp.Or(actual, "unset"), spec.Config[key])
 		}
 	}

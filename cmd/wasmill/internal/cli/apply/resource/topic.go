@@ -118,8 +118,8 @@ func (t *Topic) settings() metadata.TopicConfig {
 
 func (t *Topic) compacts() bool { return t.settings().Cleanup != metadata.CleanupDelete }
 
-// extended reports whether the settings include some that the HTTP API accepts only together with a subject setting.
-// Kafka clients create such topics. The API accepts all settings for a tiered topic.
+// extended reports whether the settings include some that the HTTP API of an earlier release accepts only together with a
+// subject setting. Kafka clients create such topics. The API accepts all settings for a tiered topic.
 func (t *Topic) extended() bool {
 	_, err := metadata.ParseTopicConfig(t.Config)
 	return err != nil && !t.settings().Tiering.Enabled
