@@ -100,7 +100,11 @@ func (s *Store) openLocked() error {
 	if err := errors.Join(s.disk.RemoveAll(s.dir), s.disk.MkdirAll(s.dir, 0o700)); err != nil {
 		return err
 	}
-	db, err := openPebble(s.disk, s.dir, s.memory, s.logger)
+	files, err := encrypt(s.disk)
+	if err != nil {
+		return err
+	}
+	db, err := openPebble(files, s.dir, s.memory, s.logger)
 	if err == nil {
 		s.db = db
 		s.disk.beginRetries()
