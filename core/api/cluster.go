@@ -94,7 +94,27 @@ type Broker struct {
 	UnreachableCause string `json:"unreachable_cause,omitempty"`
 	// The most urgent certificate of each TLS file that the broker has loaded.
 	Certificates []Certificate `json:"certificates,omitempty"`
+	// The topics whose max.compaction.lag.ms the broker has missed, by name.
+	OverdueErasures []OverdueErasure `json:"overdue_erasures,omitempty"`
 }
+
+// OverdueErasure is a topic whose files on a broker may hold values that its deadline should have erased.
+type OverdueErasure struct {
+	Topic string `json:"topic"`
+	// The derivation that the topic belongs to, if it is an internal one.
+	Derivation string    `json:"derivation,omitempty"`
+	Cause      string    `json:"cause" schema:"constants=ErasureBehind"`
+	Since      time.Time `json:"since,omitzero"` // When the deadline passed, if that is known.
+}
+
+// Causes of an overdue erasure.
+const (
+	ErasureBehind      = "behind"      // compaction is slow or fails
+	ErasureTransaction = "transaction" // a transaction is open
+	ErasureDerivation  = "derivation"  // a derivation has not processed the records
+	ErasureTiered      = "tiered"      // the tier store still has records of the topic
+	ErasureConflict    = "conflict"    // a tombstone is in another partition than its row, or has another spelling of the key
+)
 
 // Certificate is a certificate in a TLS file of a broker.
 type Certificate struct {

@@ -161,6 +161,11 @@ func (a *assembly) composeMaintenance() {
 	a.maintenance = &maintenance.Maintenance{
 		Catalog: a.catalog, Rolled: a.opener.Rolled, Every: o.MaintainEvery, Logger: a.logger, Lifetime: a.ctx,
 		Space: a.space, Journal: a.journal, Fresh: a.fresh,
+		Deadlines: &maintenance.Deadlines{
+			Catalog: a.catalog, Every: o.MaintainEvery, Logger: a.logger,
+			Reads: func(topic, origin string) bool { return derivestate.Reads(a.meta.Image(), topic, origin) },
+			Owner: func(topic string) string { return derivestate.Owner(a.meta.Image(), topic) },
+		},
 	}
 	a.repairer = maintenance.NewRepairer(&maintenance.Repairer{
 		Catalog: a.catalog, Reconciler: a.reconciler, Peers: a.member.Peers, Pace: maintenance.Throttle(o.MoveRate),
@@ -267,7 +272,7 @@ func (a *assembly) composeTables(shares *catalog.GuestShares) {
 	})
 	a.loader.UseTables(a.lookups)
 	a.derivations.SplitKeys = &admin.SplitKeys{Log: a.lookups.Log, Loader: a.loader, Unpack: shares.Unpack, Lifetime: a.ctx}
-	a.compaction.TombstoneAge = a.lookups.TombstoneAge
+	a.compaction.TombstoneAge, a.maintenance.Deadlines.HidesRows = a.lookups.TombstoneAge, a.lookups.HidesRows
 	a.stageTables = stageTables{guard: a.guard, loader: a.loader, builtins: builtins{a.guard, a.modules}}
 	a.tables = &tables.Reporter{ID: a.id, Peers: a.member.Peers, Fresh: a.fresh, Copies: a.lookups}
 }
@@ -295,7 +300,7 @@ func (a *assembly) composeCluster() {
 		Member: a.member, Peers: a.member.Peers, Directory: a.member.Directory, Meta: a.meta,
 		Catalog: a.catalog, Fresh: a.fresh, Changes: a.changes, Modules: a.modules, Repairer: a.repairer,
 		Succession: a.succession, Mover: mover, Elector: a.elector, Balancer: balancer, Logger: a.logger,
-		Tasks: &a.tasks, Lifetime: a.ctx,
+		Tasks: &a.tasks, Lifetime: a.ctx, Deadlines: a.maintenance.Deadlines,
 	}
 	a.locator = &cluster.Locator{Cluster: a.cluster, Address: a.opts.AdvertiseKafka}
 	a.topology = &cluster.Topology{Locator: a.locator, Meta: meta, Catalog: a.catalog, Fresh: a.fresh, Directory: brokers}

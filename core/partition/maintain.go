@@ -101,12 +101,19 @@ func (m *maintainer) Maintain(now time.Time) error {
 
 // sealAfter lowers the age at which the active segment is sealed to the configured limits. 0 means never.
 func (c *Config) sealAfter(age time.Duration) time.Duration {
-	for _, limit := range []time.Duration{c.SegmentAge, c.CompactWithin, c.Tiering.LocalAge} {
+	for _, limit := range []time.Duration{c.SegmentAge, c.sealForDeadline(), c.Tiering.LocalAge} {
 		if limit > 0 && (age == 0 || limit < age) {
 			age = limit
 		}
 	}
 	return age
+}
+
+// sealForDeadline returns the age at which the active segment must be sealed to meet CompactWithin, or 0. The segment's last
+// record must then reach the age CompactAfter. The lower bound keeps maintenance, which follows each roll, from sealing
+// the next segment at once.
+func (c *Config) sealForDeadline() time.Duration {
+	return min(c.CompactWithin, max(c.CompactWithin-c.CompactAfter, time.Second))
 }
 
 // retention is what the log may give up at a time.

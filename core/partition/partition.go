@@ -87,7 +87,7 @@ type Config struct {
 	CompactAfter time.Duration // how long records stay as they were written
 
 	SegmentAge    time.Duration // age of its first record at which the active segment is sealed; 0: no limit
-	CompactWithin time.Duration // age of a record at which compaction ignores DirtyRatio; 0: no limit
+	CompactWithin time.Duration // age by which a record is compacted, whatever DirtyRatio says; 0: no limit
 
 	AppendTime bool // records get the leader's time instead of their producer's
 

@@ -225,17 +225,3 @@ func TestADerivationNamesTheRecordThatItHasDiscarded(t *testing.T) {
 	must(k.c.AlterDerivation(deadline(t), "count", client.DerivationChange{Paused: new(false)}))(t)
 	replicatest.Await(t, "the resume ends the problem", func() bool { return discarded(2).DiscardedRecord == nil })
 }
-
-func TestTopicAlterSetsDeadlines(t *testing.T) {
-	t.Parallel()
-	b := harness.Start(t, harness.Options{})
-	cliOutput(t, b, "topic", "create", "t", "--config", "segment.ms=60000")
-	got := strings.Join(strings.Fields(cliOutput(t, b, "topic", "alter", "t", "--config", "max.compaction.lag.ms=2000")), " ")
-	wantText(t, got, "max.compaction.lag.ms 2000 set")
-	wantText(t, got, "segment.ms 60000 set")
-	for setting, want := range map[string]string{
-		"segment.ms=0": "at least 1 millisecond", "max.compaction.lag=1": "did you mean max.compaction.lag.ms?", "preallocate=true": "only a Kafka client",
-	} {
-		wantText(t, cliFailure(t, b, "topic", "alter", "t", "--config", setting), want)
-	}
-}

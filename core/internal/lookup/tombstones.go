@@ -39,6 +39,17 @@ func (m *Manager) TombstoneAge(name string) time.Duration {
 	return math.MaxInt64
 }
 
+// HidesRows reports whether a tombstone in this broker's current copy of a table hides a row in another partition or
+// spelling. Compaction does not remove such a row.
+func (m *Manager) HidesRows(name string) bool {
+	t := m.find(name)
+	if t == nil {
+		return false
+	}
+	s := t.status.Load()
+	return s.usage.hidden > 0 && time.Since(s.currentAt) <= maxAge
+}
+
 // inspectFormerTables loads each former table from time to time, so that its tombstones can expire. It must not be called
 // concurrently.
 func (m *Manager) inspectFormerTables(image *metadata.Image) {

@@ -42,6 +42,7 @@ type Service struct {
 	Changes    *reconcile.Proposer
 	Modules    *admin.Modules
 	Repairer   *maintenance.Repairer
+	Deadlines  *maintenance.Deadlines
 	Space      *disk.Space
 	Succession *Succession
 	Mover      *reassign.Mover

@@ -25,7 +25,7 @@ func (svc *Service) addHealth(info *api.Broker) {
 	held := svc.Fresh.Lease
 	info.Fenced, info.CatchingUp = held.Check() != nil, max(int(svc.catchUp.behind.Load()), svc.awaitingLog())
 	info.MetadataVersion, info.MetadataLagMS = svc.Meta.Image().Version(), held.Age().Milliseconds()
-	info.Copied = svc.Original() != nil
+	info.Copied, info.OverdueErasures = svc.Original() != nil, svc.Deadlines.Overdue()
 	if err := svc.TierProblem(); err != nil {
 		info.TierError = err.Error()
 	}

@@ -7,7 +7,6 @@ import (
 	"context"
 	"log/slog"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
@@ -105,8 +104,8 @@ func (c *Changelogs) open(name string, number int32) (derive.AnswerLog, statesto
 	}, nil
 }
 
-// Run deletes the internal topics of deleted and reset derivations, and adjusts the replication factors of the
-// others, until ctx ends. Only the leader of the metadata acts.
+// Run deletes the internal topics of deleted and reset derivations, and adjusts the replication factors and
+// deadlines of the others, until ctx ends. Only the leader of the metadata acts.
 func (c *Changelogs) Run(ctx context.Context) {
 	tick := time.NewTicker(maintainEvery)
 	defer tick.Stop()
@@ -139,10 +138,8 @@ func (c *Changelogs) maintain(ctx context.Context, image *metadata.Image) (compl
 
 // change returns the command that a topic needs, or nil.
 func (c *Changelogs) change(image *metadata.Image, log *metadata.Topic) metadata.Command {
-	number, isChangelog := strings.CutPrefix(log.Name, catalog.StateTopicPrefix)
-	number = strings.TrimSuffix(strings.TrimSuffix(number, answerLogSuffix), metadata.ShuffleTopicSuffix)
-	id, err := strconv.ParseUint(number, 10, 64)
-	if !isChangelog || err != nil || !image.KnewDerivation(id) {
+	id, internal := ownerID(log.Name)
+	if !internal || !image.KnewDerivation(id) {
 		return nil
 	}
 	d := image.DerivationByID(id)
@@ -151,6 +148,9 @@ func (c *Changelogs) change(image *metadata.Image, log *metadata.Topic) metadata
 	}
 	if wanted := c.replication(image, d.Declared().Replication(image)); wanted > 0 && wanted != log.Replication {
 		return metadata.AlterTopic{Name: log.Name, Replication: wanted}
+	}
+	if wanted := inheritedDeadline(image, d); wanted != log.Deadline() {
+		return metadata.SetDeadline(log.Name, wanted)
 	}
 	return nil
 }

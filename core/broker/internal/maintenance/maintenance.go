@@ -13,15 +13,16 @@ import (
 
 // Maintenance is what partitions need now and then.
 type Maintenance struct {
-	Catalog  *catalog.Catalog
-	Rolled   <-chan struct{} // has an element when some partition sealed a segment
-	Space    *disk.Space
-	Journal  *log.Journal // may be nil
-	Fresh    *reconcile.Freshness
-	Every    time.Duration
-	Logger   *slog.Logger
-	Done     func()          // partitions were maintained: compaction may be due
-	Lifetime context.Context // of the broker
+	Catalog   *catalog.Catalog
+	Rolled    <-chan struct{} // has an element when some partition sealed a segment
+	Space     *disk.Space
+	Journal   *log.Journal // may be nil
+	Fresh     *reconcile.Freshness
+	Every     time.Duration
+	Deadlines *Deadlines
+	Logger    *slog.Logger
+	Done      func()          // partitions were maintained: compaction may be due
+	Lifetime  context.Context // of the broker
 }
 
 // Run runs retention and snapshots, each partition's own when a segment rolled and all of them at an
@@ -41,6 +42,7 @@ func (m *Maintenance) Run() {
 		m.Partitions(all)
 		if all {
 			m.erase()
+			m.Deadlines.Check(time.Now())
 		}
 		m.Done()
 	}

@@ -74,6 +74,7 @@ A pipeline, view or derivation that discards records is a problem for 24 hours, 
 acknowledged.
 A derivation that has paused itself is a problem until it is resumed or changed.
 A link, sink or source is a problem while it is failing or halted, or has a warning.
+A topic is a problem while its max.compaction.lag.ms is missed.
 A certificate is a problem from 14 days before its expiry, or in the last quarter of a shorter lifetime.`,
 		Example: "  wasmill status\n  wasmill status --skip-transforms\n  wasmill status --json | jq '.problems[]'",
 		Args:    cmdline.Args(0, 0),
@@ -102,6 +103,7 @@ func examine(ctx context.Context, c *client.Client, skipTransforms bool) (*Healt
 	}
 	h := &Health{Server: c.Server(), Version: cluster.Version, Problems: []problem{}, FormatVersion: cluster.FormatVersion, cluster: cluster}
 	h.examineBrokers(cluster)
+	h.examineErasures(cluster.Brokers)
 	if err := c.Ready(ctx); err != nil {
 		h.add("broker", h.Server, err.Error())
 	}
