@@ -4,8 +4,15 @@ import (
 	"context"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/internal/transforms/copies"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/transform"
 )
 
 // Flow describes how the resources of a broker's cluster are connected.
@@ -17,14 +24,64 @@ func (f Flow) Describe(ctx context.Context) (*api.Flow, error) {
 	if err := b.guard.Authenticated(ctx); err != nil {
 		return nil, err
 	}
-	queues, err := b.queues.Queues(ctx)
-	builder := flows.Builder(b.guard.Image())
+	_, graph, incomplete := f.graph(ctx)
+	described := b.redact.Flow(ctx, graph)
+	described.Incomplete = incomplete
+	return described, nil
+}
+
+// graph returns the newest image, its graph with the queues, and why those are missing if they are.
+func (f Flow) graph(ctx context.Context) (_ *metadata.Image, _ *flow.Graph, incomplete string) {
+	queues, err := f.Broker.queues.Queues(ctx)
+	image := f.Broker.guard.Image()
+	builder := flows.Builder(image)
 	for _, q := range queues {
 		builder.Queue(q.Name, q.Topic, q.DeadLetterTopic)
 	}
-	described := b.redact.Flow(ctx, builder.Graph())
 	if err != nil {
-		described.Incomplete = "the queues cannot be listed: " + errcode.From(err).Detail
+		incomplete = "the queues cannot be listed: " + errcode.From(err).Detail
 	}
-	return described, nil
+	return image, builder.Graph(), incomplete
+}
+
+// Copies lists the places that hold a field of a topic, or its whole records if field is empty.
+func (f Flow) Copies(ctx context.Context, topic, field string) (*api.FieldCopies, error) {
+	b := f.Broker
+	if err := b.guard.Allow(ctx, auth.Describe, auth.Topic.Named(topic)); err != nil {
+		return nil, err
+	}
+	if err := catalog.RefuseInternal(topic); err != nil {
+		return nil, err
+	}
+	if err := b.writer.Fresh.Refresh(ctx); err != nil { // a resource that another broker has acknowledged counts
+		return nil, err
+	}
+	image, graph, noQueues := f.graph(ctx)
+	q := copies.Query{Image: image, Graph: graph, Topic: image.Topic(topic)}
+	if q.Topic == nil {
+		return nil, errcode.New(errcode.UnknownTopicOrPartition, "there is no topic %.255q; for a view, specify its topic", topic)
+	}
+	if field != "" {
+		path, err := schema.ParsePath(field)
+		if err != nil {
+			return nil, errcode.New(errcode.InvalidRequest, "field: %w", err)
+		}
+		q.Field = path.Readings[len(path.Readings)-1]
+		if q.Renamed, err = transform.RenamedPaths(ctx, b.writer.Loader, q.Topic, q.Field); err != nil {
+			return nil, err
+		}
+	}
+	q.Plugin = func(s metadata.Stage) (name string) {
+		if m := image.Module(s.Module, s.Version); m != nil {
+			name, _ = b.writer.Loader.Builtin(ctx, m.SHA256) // an unavailable module is an unknown one
+		}
+		return name
+	}
+	q.SeesEdge, q.SeesStages = b.redact.Edges(ctx), b.redact.Stages(ctx)
+	found := &api.FieldCopies{Topic: topic, Field: field}
+	found.Copies, found.Incomplete = copies.List(q)
+	if noQueues != "" {
+		found.Incomplete = append(found.Incomplete, noQueues)
+	}
+	return found, nil
 }

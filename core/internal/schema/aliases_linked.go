@@ -228,6 +228,17 @@ func (a *Aliases) AddKnown(known []Alias, route Route, keepsTypes bool) {
 	}
 }
 
+// OtherPaths returns the paths that a field can have besides keys. It returns one empty path if the list is incomplete.
+func OtherPaths(keys []string, known []Alias) (paths [][]string) {
+	if slices.ContainsFunc(known, func(a Alias) bool { return a.Path == nil }) {
+		return [][]string{{}}
+	}
+	for _, variant := range variantsOf(keys, known, Hidden) {
+		paths = append(paths, variant.Other)
+	}
+	return paths
+}
+
 // variantsOf returns the other paths of a field. It applies the aliases of its parents first, because a path can mix the
 // names of several versions.
 func variantsOf(keys []string, known []Alias, use Use) []Alias {

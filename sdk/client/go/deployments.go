@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"net/url"
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
@@ -25,6 +26,18 @@ func (d Deployments) Latest(ctx context.Context) (*api.Deployment, error) {
 func (d Deployments) Flow(ctx context.Context) (*api.Flow, error) {
 	out := new(api.Flow)
 	if err := d.Client.doJSON(ctx, get("get the flow", "/v1/flow"), nil, out); err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// Copies lists the places in the flow that hold a field of a topic, or its whole records if field is empty.
+func (d Deployments) Copies(ctx context.Context, topic, field string) (*api.FieldCopies, error) {
+	out, r := new(api.FieldCopies), get("list the copies of topic "+topic, "/v1/topics/"+seg(topic)+"/copies")
+	if field != "" {
+		r.query = url.Values{"field": {field}}
+	}
+	if err := d.Client.doJSON(ctx, r, nil, out); err != nil {
 		return nil, err
 	}
 	return out, nil

@@ -12,27 +12,43 @@ import (
 
 func resourceOf(n flow.Node) auth.Resource { return auth.Type(n.Kind).Named(n.Name) }
 
-// Flow returns the part of a graph that the caller may see. Edges that only stages name need describe_configs, as the
-// stages do.
+// Flow returns the part of a graph that the caller may see.
 func (r Redactor) Flow(ctx context.Context, g *flow.Graph) *api.Flow {
-	described, visible := &api.Flow{Nodes: []api.FlowNode{}, Edges: []api.FlowEdge{}}, map[flow.Node]bool{}
+	described := &api.Flow{Nodes: []api.FlowNode{}, Edges: []api.FlowEdge{}}
 	convert := func(n flow.Node) api.FlowNode { return api.FlowNode{Kind: string(n.Kind), Name: n.Name} }
 	for _, n := range g.Nodes() {
-		if n.Kind == flow.Topic && catalog.KeptIn(n.Name) != "" {
-			continue
-		}
-		// The description of a topic shows that it has a pipeline.
-		if r.Permits(ctx, auth.Describe, resourceOf(n)) || n.Kind == flow.Pipeline && r.Permits(ctx, auth.Describe, auth.Topic.Named(n.Name)) {
-			described.Nodes, visible[n] = append(described.Nodes, convert(n)), true
+		if r.seesNode(ctx, n) {
+			described.Nodes = append(described.Nodes, convert(n))
 		}
 	}
+	sees := r.Edges(ctx)
 	for _, e := range g.Edges() {
-		staged := e.Kind != flow.Records && (e.From.Kind == flow.Pipeline || e.From.Kind == flow.Derivation)
-		if visible[e.From] && visible[e.To] && (!staged || r.Permits(ctx, auth.DescribeConfigs, resourceOf(e.From))) {
+		if sees(e) {
 			described.Edges = append(described.Edges, api.FlowEdge{From: convert(e.From), To: convert(e.To), Kind: string(e.Kind), Possible: e.Possible})
 		}
 	}
 	return described
+}
+
+func (r Redactor) seesNode(ctx context.Context, n flow.Node) bool {
+	if n.Kind == flow.Topic && catalog.KeptIn(n.Name) != "" {
+		return false
+	}
+	// The description of a topic shows that it has a pipeline.
+	return r.Permits(ctx, auth.Describe, resourceOf(n)) || n.Kind == flow.Pipeline && r.Permits(ctx, auth.Describe, auth.Topic.Named(n.Name))
+}
+
+// Edges selects the edges that the caller may see. Those that only stages name need describe_configs, as the stages do.
+func (r Redactor) Edges(ctx context.Context) flow.Filter {
+	return func(e flow.Edge) bool {
+		staged := e.Kind != flow.Records && (e.From.Kind == flow.Pipeline || e.From.Kind == flow.Derivation)
+		return r.seesNode(ctx, e.From) && r.seesNode(ctx, e.To) && (!staged || r.Stages(ctx)(e.From))
+	}
+}
+
+// Stages selects the resources whose stages the caller may see.
+func (r Redactor) Stages(ctx context.Context) func(flow.Node) bool {
+	return func(n flow.Node) bool { return r.Permits(ctx, auth.DescribeConfigs, resourceOf(n)) }
 }
 
 // awaitedFiller matches the description of a wait for the filler of a table.

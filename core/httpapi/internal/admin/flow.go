@@ -12,9 +12,10 @@ import (
 // FlowReader is the part of a broker that describes the graph of the flow.
 type FlowReader interface {
 	Describe(ctx context.Context) (*api.Flow, error)
+	Copies(ctx context.Context, topic, field string) (*api.FieldCopies, error)
 }
 
-// Flow handles the request for that graph.
+// Flow handles the requests about that graph.
 type Flow struct{ Broker FlowReader }
 
 func (h Flow) Describe(c *wire.Call) error {
@@ -23,4 +24,16 @@ func (h Flow) Describe(c *wire.Call) error {
 		return err
 	}
 	return c.Response.JSON(fasthttp.StatusOK, graph)
+}
+
+func (h Flow) Copies(c *wire.Call) error {
+	query := c.HTTP.QueryArgs()
+	if err := wire.CheckParameters(query, []string{"field"}); err != nil {
+		return err
+	}
+	copies, err := h.Broker.Copies(c.Ctx, c.Param(0), string(query.Peek("field")))
+	if err != nil {
+		return err
+	}
+	return c.Response.JSON(fasthttp.StatusOK, copies)
 }

@@ -28,7 +28,7 @@ func (a commands) topicCommand() *cobra.Command {
   wasmill topic list
   wasmill topic describe orders --json`,
 	})
-	cmd.AddCommand(a.topicCreate(), a.topicList(), a.topicDescribe(), a.topicAlter(), a.topicPurge(), a.topicDelete())
+	cmd.AddCommand(a.topicCreate(), a.topicList(), a.topicDescribe(), a.topicAlter(), a.topicCopies(), a.topicPurge(), a.topicDelete())
 	return cmd
 }
 

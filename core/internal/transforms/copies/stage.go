@@ -1,0 +1,144 @@
+package copies
+
+import (
+	"encoding/json"
+	"regexp"
+	"slices"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/wasm/abi"
+)
+
+// described lists the built-in plugins whose effect on the field is known here. Any other module may copy it anywhere.
+var described = []string{
+	"aggregate", "cast", "cel", "convert", "dedupe", "enrich", "filter", "lookup", "pass", "pii", "project", "redact", "rekey",
+	"rename", "route", "sample", "split", "unique", "unwrap", "validate",
+}
+
+// plainAggregate lists the settings with which aggregate stores only the fields in "by" and "fields".
+var plainAggregate = []string{"by", "fields", "size", "advance", "grace", "emit", "late", "late_topic", "on_invalid"}
+
+// stage is a stage of the resource owner.
+type stage struct {
+	metadata.Stage
+	builtin.Plugin
+	owner    flow.Node
+	plugin   string // empty unless it is in described
+	settings map[string]any
+}
+
+func newStage(owner flow.Node, definition metadata.Stage, plugin string) stage {
+	s := stage{Stage: definition, owner: owner}
+	_ = json.Unmarshal(s.Config, &s.settings) // the plugin refuses a wrong configuration
+	known := slices.Contains(described, plugin) && (len(s.Secrets) == 0 || plugin == "redact" || plugin == "pii")
+	for name := range s.settings {
+		known = known && (plugin != "aggregate" || slices.Contains(plainAggregate, name))
+	}
+	if known {
+		s.plugin, s.Plugin = plugin, builtin.Describe(plugin, s.Config)
+	}
+	return s
+}
+
+// apply returns the marks of the stage's output. rows are those of its tables.
+func (s stage) apply(in, rows marks) marks {
+	out := s.transform(in).warn(s.tombstoneWarnings()...).union(s.join(rows))
+	if s.SchemaID != 0 && len(out.paths) > 0 { // an alias in the schema can rename the field
+		out = out.at(anywhere)
+	}
+	if s.OnError == abi.OnErrorSkip || s.settings["on_invalid"] == "keep" {
+		out = out.union(in.possible())
+	}
+	return out
+}
+
+func (s stage) transform(in marks) marks {
+	switch s.plugin {
+	case "":
+		return in.scattered()
+	case "project", "rename", "split", "unwrap":
+		return in.moved(s.Value)
+	case "redact":
+		return in.at(slices.DeleteFunc(slices.Clone(in.paths), s.redacts))
+	case "rekey":
+		in.outside = in.outside || s.reads(in)
+	case "aggregate":
+		if !s.reads(in) {
+			return marks{}
+		}
+		in.outside = true
+		return in.at(anywhere)
+	case "convert":
+		if len(in.paths) > 0 {
+			return in.at(anywhere).possible()
+		}
+	}
+	return in
+}
+
+// redacts reports whether redact leaves nothing of a path. A hash and the last characters still identify a person.
+func (s stage) redacts(path []string) bool {
+	return slices.ContainsFunc(builtin.Fields(s.plugin, s.Config), func(f builtin.Field) bool {
+		erases := f.Setting == "remove" || f.Setting == "mask" && s.settings["keep_last"] == nil
+		return erases && slices.ContainsFunc(f.Readings, func(keys []string) bool { return within(path, keys) })
+	})
+}
+
+// reads reports whether the settings of rekey, unique or aggregate select the field.
+func (s stage) reads(in marks) bool {
+	if in.outside || s.plugin == "" || s.settings["by"] == "value" {
+		return !in.empty()
+	}
+	for _, p := range s.Paths {
+		if in.overlaps(p.Readings) {
+			return true
+		}
+	}
+	return false
+}
+
+// join returns the marks that the rows of tables add to the output.
+func (s stage) join(rows marks) marks {
+	if s.plugin == "" {
+		rows = rows.scattered()
+	} else {
+		rows.outside = false // lookup copies only values
+		if s.settings["rows"] == "text" && len(rows.paths) > 0 {
+			rows.paths = anywhere
+		}
+		rows = rows.moved(s.Row)
+	}
+	return rows.warn(warning(api.CopyLookedUp, "%s copies rows into other records, which a tombstone does not change", s.owner))
+}
+
+// copiesRows reports whether the output can have parts of the rows of tables.
+func (s stage) copiesRows() bool { return s.plugin == "" || len(s.Row.Moves) > 0 }
+
+// mayRoute reports whether the stage can send records to other topics.
+func (s stage) mayRoute() bool {
+	return slices.Contains([]string{"", "route", "cel", "aggregate"}, s.plugin)
+}
+
+// testsTombstones matches a condition that can be false for the tombstone of a row that has passed.
+var testsTombstones = regexp.MustCompile(`\b(exists|null|headers|timestamp|partition)\b`)
+
+// tombstoneWarnings says why a tombstone may not follow its row through the stage.
+func (s stage) tombstoneWarnings() []api.CopyWarning {
+	var w api.CopyWarning
+	switch {
+	case s.plugin == "":
+		w = warning(api.CopyUnknownStage, "%s has a stage with an unknown effect, which may change keys or drop tombstones", s.owner)
+	case s.plugin == "aggregate", s.settings["tombstones"] == "drop", s.settings["deletes"] == "drop":
+		w = warning(api.CopyTombstonesDropped, "%s drops tombstones in %s", s.owner, s.plugin)
+	case s.plugin == "rekey":
+		w = warning(api.CopyKeyChanged, "%s changes keys, so a tombstone may miss its row or the row's earlier keys", s.owner)
+	case s.settings["tombstones"] == "evaluate", slices.Contains([]string{"filter", "route", "cel"}, s.plugin) && testsTombstones.Match(s.Config):
+		w = warning(api.CopyTombstonesDropped, "%s may drop tombstones in %s", s.owner, s.plugin)
+	default:
+		return nil
+	}
+	return []api.CopyWarning{w}
+}
