@@ -216,6 +216,7 @@ func tableRoutes(b *broker.Broker) []*wire.Route {
 	h := admin.Tables{Broker: broker.Tables{Broker: b}}
 	return onlyIf(b != nil, []*wire.Route{
 		{Method: get, Pattern: "/v1/flow", Handle: admin.Flow{Broker: broker.Flow{Broker: b}}.Describe},
+		{Method: get, Pattern: "/v1/topics/{topic}/copies", Handle: admin.Flow{Broker: broker.Flow{Broker: b}}.Copies, Query: true},
 		{Method: get, Pattern: "/v1/tables", Handle: h.List},
 		{Method: get, Pattern: "/v1/tables/{topic}", Handle: h.Describe},
 	})
