@@ -473,6 +473,8 @@ export interface Broker {
   unreachable_cause?: string;
   /** The most urgent certificate of each TLS file that the broker has loaded. */
   certificates?: Certificate[];
+  /** The topics whose max.compaction.lag.ms the broker has missed, by name. */
+  overdue_erasures?: OverdueErasure[];
 }
 
 /** BrokerChange is the body of PATCH /v1/brokers/{broker}. */
@@ -637,6 +639,12 @@ export interface ConnectorList {
 
 /** ConnectorState is the condition of a connector. paused: by a user. failing: it retries, and recovers when the cause is gone. halted: the cluster has paused it, and a user must resume it. */
 export type ConnectorState = "running" | "paused" | "failing" | "halted";
+
+/** CopyWarning is a reason why a tombstone may not erase a copy. */
+export interface CopyWarning {
+  code: "not_compacted" | "no_deadline" | "later_deadline" | "tiered" | "partitions_added" | "key_changed" | "tombstones_dropped" | "looked_up" | "unknown_stage" | "dead_letter" | "state" | "paused" | "external" | "upstream" | "earlier_version";
+  detail: string;
+}
 
 /** DeadLetter is a record of a dead-letter topic. */
 export interface DeadLetter {
@@ -1035,6 +1043,32 @@ export interface FetchedHead {
   length: number;
   /** No leader was available, so the log may extend beyond the high watermark. */
   provisional?: boolean;
+}
+
+/** FieldCopies is the response to GET /v1/topics/{topic}/copies. It lists what the flow's present resources show. It cannot include what clients, backups, deleted resources and the links of other clusters have copied. */
+export interface FieldCopies {
+  topic: string;
+  /** Absent for whole records. */
+  field?: string;
+  /** The topic itself, and then the others by kind and name. */
+  copies: FieldCopy[];
+  /** Why further copies may be missing. */
+  incomplete?: string[];
+}
+
+/** FieldCopy is a place that holds a field. */
+export interface FieldCopy {
+  /** A derivation stands for its state and internal topics, and a link for its source cluster. */
+  kind: "topic" | "derivation" | "sink" | "link";
+  name: string;
+  /** It may hold the field, but the definitions do not prove that. */
+  possible?: boolean;
+  /** The resources that pass the field to it. */
+  from?: FlowNode[];
+  /** The max.compaction.lag.ms of a compacted topic. */
+  deadline_ms?: number;
+  /** Why a tombstone in the requested topic may not erase this copy within that topic's deadline. */
+  warnings?: CopyWarning[];
 }
 
 /** Finalized is the response of POST /v1/cluster/finalize. */
@@ -1482,6 +1516,17 @@ export interface OffsetRange {
   from: number;
   /** Exclusive. */
   to: number;
+}
+
+/** OverdueErasure is a topic whose files on a broker may hold values that its deadline should have erased. */
+export interface OverdueErasure {
+  topic: string;
+  /** The derivation that the topic belongs to, if it is an internal one. */
+  derivation?: string;
+  /** behind: compaction is slow or fails. transaction: a transaction is open. derivation: a derivation has not processed the records. tiered: the tier store still has records of the topic. conflict: a tombstone is in another partition than its row, or has another spelling of the key. */
+  cause: "behind" | "transaction" | "derivation" | "tiered" | "conflict";
+  /** When the deadline passed, if that is known. */
+  since?: string;
 }
 
 /** PartitionReplicas names the brokers that have a partition. */
