@@ -20,14 +20,15 @@ import (
 
 // partition runs successive versions of one stateful stage on the same state.
 type partition struct {
-	t        *testing.T
+	t        testing.TB
 	plugin   string
 	state    pipeline.State
 	pipeline *pipeline.Pipeline
 	offset   int64
+	fuel     int64 // per record; 0 is the default
 }
 
-func newPartition(t *testing.T, plugin string) *partition {
+func newPartition(t testing.TB, plugin string) *partition {
 	table := state.NewTable(nil, state.Usage{})
 	return &partition{t: t, plugin: plugin, state: pipeline.State{Table: table, Begin: math.MinInt64, End: math.MaxInt64}}
 }
@@ -44,6 +45,7 @@ func (p *partition) configure(config string) {
 		}
 	}
 	stage := pipeline.StageSpec{Module: p.plugin, Version: 1, Hash: fmt.Sprintf("%x", sha256.Sum256(wasm)), Config: json.RawMessage(config)}
+	stage.Limits.FuelPerRecord = p.fuel
 	spec := pipeline.Spec{Name: "test", Topic: "test", Place: abi.PlaceDerivation, Stages: []pipeline.StageSpec{stage}}
 	if p.pipeline, err = pipeline.Compile(p.t.Context(), shared, moduleSource(wasm), spec); err != nil {
 		p.t.Fatal(err)
@@ -72,13 +74,19 @@ func (p *partition) play(steps ...string) {
 	}
 }
 
-func (p *partition) process(r record.Record) (got []string) {
+func (p *partition) step(r record.Record) *pipeline.Result {
 	p.t.Helper()
-	in, result := pipeline.Input{Topic: "test", BaseOffset: p.offset, Records: []record.Record{r}}, pipeline.Result{}
-	if err := p.pipeline.Run(pipeline.WithState(p.t.Context(), &p.state), in, &result); err != nil {
+	in, result := pipeline.Input{Topic: "test", BaseOffset: p.offset, Records: []record.Record{r}}, &pipeline.Result{}
+	if err := p.pipeline.Run(pipeline.WithState(p.t.Context(), &p.state), in, result); err != nil {
 		p.t.Fatal(err)
 	}
 	p.offset++
+	return result
+}
+
+func (p *partition) process(r record.Record) (got []string) {
+	p.t.Helper()
+	result := p.step(r)
 	for _, e := range result.Own {
 		got = append(got, fmt.Sprintf("%s %s", e.Key, e.Value))
 	}

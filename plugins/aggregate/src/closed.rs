@@ -1,7 +1,7 @@
-//! Remembers the end of the latest closed window. A closed window leaves no other trace, so a longer grace period would
-//! otherwise open it again.
+//! Remembers the end of the latest closed fixed window. A closed window leaves no other trace, so a longer grace
+//! period would otherwise open it again.
 
-use crate::stamp;
+use crate::{keys, stamp};
 use wasmill::state;
 
 /// No window has this key: theirs end with a number.
@@ -21,11 +21,11 @@ fn integer(text: &[u8]) -> Option<i64> {
     std::str::from_utf8(text).ok()?.parse().ok()
 }
 
-/// Splits a window's key, `GROUP@START/END`, into its group and its end.
-pub fn split_key(key: &[u8]) -> Option<(&[u8], i64)> {
+/// Splits a window's key, `GROUP@START/END`, into its parts.
+pub fn split_key(key: &[u8]) -> Option<(&[u8], i64, i64)> {
     let slash = key.iter().rposition(|&c| c == b'/')?;
     let at = key[..slash].iter().rposition(|&c| c == b'@')?;
-    Some((&key[..at], integer(&key[slash + 1..])?))
+    Some((&key[..at], integer(&key[at + 1..slash])?, integer(&key[slash + 1..])?))
 }
 
 /// Notes that a window has closed.
@@ -44,8 +44,10 @@ pub fn through(old_window: Option<i64>) -> i64 {
     if let Some(end) = load(&mut Vec::new()) {
         return end;
     }
-    let unstamped = state::range(b"", b"").take(MAX_SAMPLE).filter(|(_, totals)| stamp::position(totals).is_none());
-    let first_open = unstamped.filter_map(|(key, _)| Some(split_key(&key)?.1)).chain(old_window).min();
+    let unstamped = state::range(b"", b"")
+        .take(MAX_SAMPLE)
+        .filter(|(key, totals)| !keys::is_reserved(key) && stamp::position(totals).is_none());
+    let first_open = unstamped.filter_map(|(key, _)| Some(split_key(&key)?.2)).chain(old_window).min();
     let end = first_open.map_or(i64::MIN, |end| state::time().min(end.saturating_sub(1)));
     store(end);
     end

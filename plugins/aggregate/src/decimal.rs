@@ -1,12 +1,13 @@
 //! Numbers with 18 decimal places, so that sums of prices and of 64-bit integers are exact.
 
-use std::io::Write;
-
 const PLACES: i32 = 18;
 const ONE: u128 = 10u128.pow(PLACES as u32);
 
 /// Reads a JSON number, rounded to 18 places. `None` if it is above 1.7e20.
 pub fn parse(number: &[u8]) -> Option<i128> {
+    if number.len() <= 18 && number.iter().all(u8::is_ascii_digit) {
+        return Some(from_whole(whole(number)));
+    }
     let text = std::str::from_utf8(number).ok()?;
     let (digits, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
     let digits = digits.trim_start_matches('-');
@@ -26,10 +27,41 @@ pub fn parse(number: &[u8]) -> Option<i128> {
     Some(if text.starts_with('-') { -n } else { n })
 }
 
+/// Reads digits.
+pub fn whole(digits: &[u8]) -> u64 {
+    digits.iter().fold(0, |n, digit| n * 10 + u64::from(digit - b'0'))
+}
+
+pub fn from_whole(n: u64) -> i128 {
+    i128::from(n) * ONE as i128
+}
+
 pub fn write(n: i128, to: &mut Vec<u8>) {
     let (whole, fraction) = (n.unsigned_abs() / ONE, (n.unsigned_abs() % ONE) as u64);
-    let _ = write!(to, "{}{whole}", if n < 0 { "-" } else { "" }); // a Vec takes every write
-    if fraction != 0 {
-        to.extend_from_slice(format!(".{fraction:018}").trim_end_matches('0').as_bytes());
+    if n < 0 {
+        to.push(b'-');
     }
+    match u64::try_from(whole) {
+        Ok(whole) => write_whole(whole, to),
+        Err(_) => to.extend_from_slice(whole.to_string().as_bytes()),
+    }
+    if fraction != 0 {
+        let point = to.len();
+        write_whole(ONE as u64 + fraction, to); // the leading 1 keeps the zeros after it
+        to[point] = b'.';
+        while to.last() == Some(&b'0') {
+            to.pop();
+        }
+    }
+}
+
+pub fn write_integer(n: i64, to: &mut Vec<u8>) {
+    if n < 0 {
+        to.push(b'-');
+    }
+    write_whole(n.unsigned_abs(), to);
+}
+
+pub fn write_whole(n: u64, to: &mut Vec<u8>) {
+    to.extend_from_slice(itoa::Buffer::new().format(n).as_bytes());
 }

@@ -1,115 +1,337 @@
-//! The totals of one group in one window. The stored value is the JSON that is emitted.
+//! The totals of some records of one group. They do not depend on the order in which records are added or totals merged.
 
-use crate::decimal;
-use json::members;
-use std::io::Write;
+use crate::input::Input;
+use crate::layout::{Column, Layout, Measure};
+use crate::stats::{each, Stats};
+use crate::wire::{Reader, Writer, FOREIGN};
+use crate::{decimal, distinct, top};
+use std::rc::Rc;
+use wasmill::{bytes::equal, state};
+
+/// The first byte of encoded totals. Totals that are stored as their result begin with a brace.
+const VERSION: u8 = 1;
 
 #[derive(Clone, Copy, Default)]
-struct Stats {
+struct Distinct {
     count: u64,
-    sum: i128,
-    min: i128,
-    max: i128,
-    /// The field was added to the configuration after the first record was counted.
-    partial: bool,
+    /// The value of the set's entries. Others are left from before a change of the settings, and do not count.
+    epoch: u64,
+}
+
+/// A first or last value. It is empty if no record has one.
+#[derive(Clone, Default)]
+struct Pick {
+    at: i64,
+    value: Vec<u8>,
 }
 
 pub struct Totals {
-    /// Of the fields, quoted.
-    names: Vec<Vec<u8>>,
+    pub layout: Rc<Layout>,
+    /// With top records, it omits the records that were not among them.
     count: u64,
     stats: Vec<Stats>,
-}
-
-fn whole(text: &[u8]) -> u64 {
-    text.iter().fold(0, |n, digit| n * 10 + u64::from(digit - b'0'))
+    distinct: Vec<Distinct>,
+    picks: Vec<Pick>,
+    top: Vec<u8>,
+    /// Some records were added before the settings asked for one of the totals, other than a numeric field.
+    partial: bool,
+    /// The greatest epoch so far, or 0 if no distinct values have been stored.
+    epoch: u64,
 }
 
 impl Totals {
-    pub fn new<'a>(fields: impl Iterator<Item = &'a str>) -> Self {
-        let quoted = |field: &str| {
-            let mut name = Vec::new();
-            json::quote(field.as_bytes(), &mut name);
-            name
+    pub fn new(layout: &Rc<Layout>) -> Self {
+        let mut totals = Totals {
+            layout: layout.clone(),
+            count: 0,
+            stats: vec![Stats::default(); layout.fields.len()],
+            distinct: vec![Distinct::default(); layout.distinct.len()],
+            picks: vec![Pick::default(); layout.picks.len()],
+            top: Vec::new(),
+            partial: false,
+            epoch: 0,
         };
-        let names: Vec<_> = fields.map(quoted).collect();
-        Totals { stats: vec![Stats::default(); names.len()], names, count: 0 }
+        totals.clear();
+        totals
     }
 
-    /// Reads what `write` wrote, possibly for other fields.
-    pub fn read(&mut self, stored: Option<&[u8]>) {
-        self.count = 0;
-        self.stats.fill(Stats { partial: stored.is_some(), ..Stats::default() });
-        let Some(stored) = stored else { return };
+    /// Reads encoded totals in their own layout.
+    pub fn stored(stored: &[u8]) -> Self {
+        Self::converted(&Rc::new(Layout::stored(Reader(&stored[1..]).bytes())), stored)
+    }
+
+    /// Like `stored`, but faster if their layout is the likely one.
+    pub fn stored_like(likely: &Rc<Layout>, stored: &[u8]) -> Self {
+        if Reader(&stored[1..]).bytes() == likely.text {
+            return Self::converted(likely, stored);
+        }
+        Self::stored(stored)
+    }
+
+    /// Reads totals of any layout into this one.
+    pub fn converted(layout: &Rc<Layout>, stored: &[u8]) -> Self {
+        let mut totals = Self::new(layout);
+        totals.read(stored);
+        totals
+    }
+
+    #[inline(always)]
+    pub fn clear(&mut self) {
+        self.epoch = 0;
+        self.restart();
+    }
+
+    /// Like `clear`, for totals whose distinct values are still in the state.
+    #[inline(always)]
+    pub fn restart(&mut self) {
+        (self.count, self.partial) = (0, false);
+        self.epoch += u64::from(!self.distinct.is_empty());
+        self.stats.fill(Stats::default());
+        self.distinct.fill(Distinct { count: 0, epoch: self.epoch });
+        self.picks.iter_mut().for_each(|pick| pick.value.clear());
+        self.top.clear();
+    }
+
+    /// Whether the state may hold distinct values for these totals.
+    pub fn has_sets(&self) -> bool {
+        self.epoch > 0
+    }
+
+    /// Whether the result says all that later records need.
+    #[inline(always)]
+    pub fn is_plain(&self) -> bool {
+        self.epoch == 0 && !self.partial && self.layout.is_plain()
+    }
+
+    /// The size of the parts of records that the totals hold.
+    pub fn kept_bytes(&self) -> usize {
+        self.top.len() + self.picks.iter().map(|pick| pick.value.len()).sum::<usize>()
+    }
+
+    pub fn has_too_many_ties(&self) -> bool {
+        self.layout.top_records.as_ref().is_some_and(|top| top::overflows(&self.top, top))
+    }
+
+    /// Adds a record, except its distinct values, and reports whether that has changed the totals.
+    #[inline(always)]
+    pub fn add(&mut self, input: &Input) -> bool {
+        if let Some(top) = &self.layout.top_records {
+            let entry = top::Entry { order: &input.parts.order, at: input.at, value: input.value };
+            if !top::offer(&mut self.top, entry, top) {
+                return false;
+            }
+        }
+        self.count += 1;
+        for &(i, n) in &input.parts.numbers {
+            self.stats[i].add(n);
+        }
+        for (i, place) in &input.parts.picks {
+            self.picks[*i].offer(input.at, &input.value[place.clone()], *i < self.layout.firsts);
+        }
+        true
+    }
+
+    /// Adds a record's values to the set in a scope, and counts the new ones.
+    pub fn add_distinct(&mut self, scope: &mut Vec<u8>, input: &Input, buffer: &mut Vec<u8>) {
+        distinct::each_key(scope, input, |i, key| {
+            let set = &mut self.distinct[i];
+            if !state::get_into(key, buffer) || Reader(buffer).uint() != set.epoch {
+                buffer.clear();
+                state::put(key, buffer.uint(set.epoch));
+                set.count += 1;
+            }
+        });
+    }
+
+    /// Counts distinct values of the column with an id, if the layout still has it.
+    pub fn count_distinct(&mut self, column: u32, values: u64) {
+        if let Some(i) = self.layout.distinct.iter().position(|other| other.id == column) {
+            self.distinct[i].count += values;
+        }
+    }
+
+    /// Adds totals of the same layout. Their sets of distinct values must be disjoint, or not be counted yet.
+    pub fn merge(&mut self, other: &Totals) {
+        self.count += other.count;
+        (self.partial, self.epoch) = (self.partial || other.partial, self.epoch.max(other.epoch));
+        self.stats.iter_mut().zip(&other.stats).for_each(|(own, other)| own.merge(other));
+        self.distinct.iter_mut().zip(&other.distinct).for_each(|(own, other)| own.count += other.count);
+        for (i, pick) in other.picks.iter().enumerate().filter(|(_, pick)| !pick.value.is_empty()) {
+            self.picks[i].offer(pick.at, &pick.value, i < self.layout.firsts);
+        }
+        if let Some(top) = &self.layout.top_records {
+            top::entries(&other.top).all(|(entry, _)| top::offer(&mut self.top, entry, top));
+        }
+    }
+
+    /// Returns a total as a decimal, unless no record has its field.
+    pub fn measure(&self, measure: Measure) -> Option<i128> {
+        match measure {
+            Measure::Count => Some(decimal::from_whole(self.count)),
+            Measure::Sum(i) => self.stats[i].sum(),
+            Measure::Min(i) => self.stats[i].min(),
+            Measure::Max(i) => self.stats[i].max(),
+            Measure::Avg(i) => self.stats[i].avg(),
+            Measure::Distinct(i) => Some(decimal::from_whole(self.distinct[i].count)),
+        }
+    }
+
+    pub fn encode(&self, to: &mut Vec<u8>) {
+        to.push(VERSION);
+        to.bytes(&self.layout.text).uint(self.count).uint(self.partial.into()).uint(self.epoch);
+        self.stats.iter().for_each(|stats| stats.encode(to));
+        for set in &self.distinct {
+            to.uint(set.count).uint(set.epoch);
+        }
+        for pick in &self.picks {
+            to.time(pick.at).bytes(&pick.value);
+        }
+        to.bytes(&self.top);
+    }
+
+    /// Reads what `encode` wrote, or `render` for plain totals, possibly in another layout.
+    #[inline(always)]
+    pub fn read(&mut self, stored: &[u8]) {
+        match stored {
+            [b'{', ..] => self.parse(stored),
+            [VERSION, rest @ ..] => self.decode(stored, Reader(rest)),
+            _ => panic!("{FOREIGN}"),
+        }
+    }
+
+    fn parse(&mut self, stored: &[u8]) {
+        self.clear();
+        self.partial = !self.layout.is_plain();
+        self.stats.fill(Stats::PARTIAL);
         each(stored, |name, value| match name {
-            br#""count""# => self.count = whole(value),
+            br#""count""# => self.count = decimal::whole(value),
             br#""fields""# => each(value, |field, stats| {
-                if let Some(i) = self.names.iter().position(|name| name == field) {
-                    self.stats[i].read(stats);
+                if let Some(i) = self.layout.fields.iter().position(|column| column.name == field) {
+                    self.stats[i] = Stats::parse(stats);
                 }
             }),
             _ => (),
         });
     }
 
-    /// Adds a record with these numbers, each with the index of its field. `None` if a sum overflows.
-    pub fn add(&mut self, numbers: &[(usize, i128)]) -> Option<()> {
-        self.count += 1;
-        for &(field, n) in numbers {
-            let s = &mut self.stats[field];
-            (s.min, s.max) = if s.count == 0 { (n, n) } else { (s.min.min(n), s.max.max(n)) };
-            (s.count, s.sum) = (s.count + 1, s.sum.checked_add(n).filter(|&sum| sum > i128::MIN)?);
+    #[inline(never)]
+    fn decode(&mut self, stored: &[u8], mut r: Reader) {
+        if !equal(r.bytes(), &self.layout.text) {
+            return self.adopt(Self::stored(stored));
         }
-        Some(())
+        (self.count, self.partial, self.epoch) = (r.uint(), r.flag(), r.uint());
+        self.stats.fill_with(|| Stats::decode(&mut r));
+        self.distinct.fill_with(|| Distinct { count: r.uint(), epoch: r.uint() });
+        for pick in &mut self.picks {
+            pick.at = r.time();
+            r.bytes().clone_into(&mut pick.value);
+        }
+        r.bytes().clone_into(&mut self.top);
     }
 
-    pub fn write(&self, window: Option<(i64, i64)>, to: &mut Vec<u8>) {
+    /// Takes from totals of another layout what this one has too. The rest is partial.
+    #[cold]
+    fn adopt(&mut self, old: Totals) {
+        self.epoch = old.epoch;
+        self.restart();
+        if old.count == 0 {
+            return;
+        }
+        let (from, to) = (&old.layout, &self.layout);
+        let same_top = match (&from.top_records, &to.top_records) {
+            (Some(a), Some(b)) => a.ranks_like(b),
+            (a, b) => a.is_none() && b.is_none(),
+        };
+        if same_top {
+            self.top = old.top;
+        }
+        self.stats.fill(Stats::PARTIAL);
+        carry(&from.fields, &old.stats, &to.fields, &mut self.stats);
+        let (firsts, lasts) = self.picks.split_at_mut(to.firsts);
+        let complete = carry(&from.distinct, &old.distinct, &to.distinct, &mut self.distinct)
+            & carry(&from.picks[..from.firsts], &old.picks, &to.picks[..to.firsts], firsts)
+            & carry(&from.picks[from.firsts..], &old.picks[from.firsts..], &to.picks[to.firsts..], lasts);
+        (self.count, self.partial) = (old.count, old.partial || !complete || !same_top);
+    }
+
+    /// Replaces the content of `to` with the result.
+    pub fn render(&self, window: Option<(i64, i64)>, to: &mut Vec<u8>) {
         to.clear();
-        let _ = match window {
-            Some((start, end)) => write!(to, r#"{{"start":{start},"end":{end},"count":{}"#, self.count),
-            None => write!(to, r#"{{"count":{}"#, self.count),
-        }; // a Vec takes every write
-        for (i, (name, stats)) in self.names.iter().zip(&self.stats).enumerate() {
-            to.extend_from_slice(if i == 0 { br#","fields":{"# } else { b"," });
-            to.extend_from_slice(name);
-            to.push(b':');
-            stats.write(to);
+        to.push(b'{');
+        if let Some((start, end)) = window {
+            to.extend_from_slice(br#""start":"#);
+            decimal::write_integer(start, to);
+            to.extend_from_slice(br#","end":"#);
+            decimal::write_integer(end, to);
+            to.push(b',');
         }
-        to.extend_from_slice(if self.names.is_empty() { b"}" } else { b"}}" });
-    }
-}
-
-fn each(object: &[u8], mut visit: impl FnMut(&[u8], &[u8])) {
-    members(object, |m| visit(&object[m.key], &object[m.value]))
-        .expect("the state is not from this plugin; reset the derivation");
-}
-
-impl Stats {
-    fn read(&mut self, stored: &[u8]) {
-        self.partial = false;
-        each(stored, |name, value| match name {
-            br#""count""# => self.count = whole(value),
-            br#""sum""# => self.sum = decimal::parse(value).unwrap_or(0),
-            br#""min""# => self.min = decimal::parse(value).unwrap_or(0),
-            br#""max""# => self.max = decimal::parse(value).unwrap_or(0),
-            br#""partial""# => self.partial = true,
-            _ => (),
-        });
-    }
-
-    fn write(&self, to: &mut Vec<u8>) {
-        let _ = write!(to, r#"{{"count":{}"#, self.count);
-        if self.count > 0 {
-            for (name, n) in
-                [("sum", self.sum), ("min", self.min), ("max", self.max), ("avg", self.sum / i128::from(self.count))]
-            {
-                let _ = write!(to, r#","{name}":"#);
-                decimal::write(n, to);
+        let layout = &*self.layout;
+        if layout.top_records.is_some() {
+            to.extend_from_slice(br#""top":["#);
+            for (i, (entry, _)) in top::entries(&self.top).enumerate() {
+                to.extend_from_slice(if i > 0 { b"," } else { b"" });
+                to.extend_from_slice(entry.value);
             }
+            to.push(b']');
+        } else {
+            to.extend_from_slice(br#""count":"#);
+            decimal::write_whole(self.count, to);
         }
+        object(br#","fields":{"#, &layout.fields, &self.stats, Stats::render, to);
+        object(br#","distinct":{"#, &layout.distinct, &self.distinct, |s, to| decimal::write_whole(s.count, to), to);
+        object(br#","first":{"#, &layout.picks[..layout.firsts], &self.picks, Pick::render, to);
+        object(br#","last":{"#, &layout.picks[layout.firsts..], &self.picks[layout.firsts..], Pick::render, to);
         if self.partial {
             to.extend_from_slice(br#","partial":true"#);
         }
         to.push(b'}');
+    }
+}
+
+/// Appends a member to a result.
+pub fn extend(result: &mut Vec<u8>, member: &str) {
+    result.pop();
+    result.push(b',');
+    result.extend_from_slice(member.as_bytes());
+    result.push(b'}');
+}
+
+/// Copies the totals of the columns that both lists have, and reports whether `to` has no others.
+fn carry<T: Clone>(from: &[Column], old: &[T], to: &[Column], new: &mut [T]) -> bool {
+    let mut complete = true;
+    for (column, total) in to.iter().zip(new) {
+        match from.iter().position(|other| other.name == column.name) {
+            Some(i) => *total = old[i].clone(),
+            None => complete = false,
+        }
+    }
+    complete
+}
+
+#[inline(always)]
+fn object<T>(opening: &[u8], columns: &[Column], totals: &[T], render: fn(&T, &mut Vec<u8>), to: &mut Vec<u8>) {
+    for (i, (column, total)) in columns.iter().zip(totals).enumerate() {
+        to.extend_from_slice(if i == 0 { opening } else { b"," });
+        to.extend_from_slice(&column.name);
+        to.push(b':');
+        render(total, to);
+    }
+    if !columns.is_empty() {
+        to.push(b'}');
+    }
+}
+
+impl Pick {
+    /// The bytes decide between values of the same time, because their order of arrival can vary.
+    fn offer(&mut self, at: i64, value: &[u8], first: bool) {
+        let (new, old) = ((at, value), (self.at, &self.value[..]));
+        if self.value.is_empty() || if first { new < old } else { new > old } {
+            self.at = at;
+            value.clone_into(&mut self.value);
+        }
+    }
+
+    fn render(&self, to: &mut Vec<u8>) {
+        to.extend_from_slice(if self.value.is_empty() { b"null" } else { &self.value });
     }
 }

@@ -1,0 +1,104 @@
+//! Reads the settings, and refuses combinations that have no exact result.
+
+use crate::late::Late;
+use crate::layout::Layout;
+use json::{Identity, OnInvalid, Settings};
+
+/// Windows that one record can be in.
+const MAX_OVERLAP: i64 = 1000;
+const DEFAULT_MAX_LENGTH: i64 = 86_400_000;
+
+/// Tumbling or hopping windows.
+#[derive(Clone, Copy)]
+pub struct Hops {
+    pub size: i64,
+    pub advance: i64,
+}
+
+#[derive(Clone, Copy)]
+pub enum Windows {
+    Endless,
+    Fixed(Hops),
+    Sessions { gap: i64, max_length: i64 },
+    Sliding(i64),
+}
+
+pub struct Config {
+    pub identity: Identity,
+    pub layout: Layout,
+    pub windows: Windows,
+    pub grace: i64,
+    pub updates: bool,
+    pub late: Late,
+    pub on_invalid: OnInvalid,
+}
+
+impl Config {
+    pub fn new(config: &str) -> Result<Self, String> {
+        let mut s = Settings::new(config)?;
+        let (identity, layout) = (Identity::new(&mut s)?, Layout::new(&mut s, config)?);
+        let grace = s.duration("grace")?;
+        let windows = windows(&mut s, grace.is_some())?;
+        check(&layout, windows)?;
+        let emit: &[_] = match windows {
+            Windows::Endless => &[("updates", true)],
+            Windows::Fixed(_) if layout.top_groups.is_none() => &[("final", false), ("updates", true)],
+            _ => &[("final", false)],
+        };
+        let (updates, late) = (s.choice("emit", emit)?, Late::new(&mut s)?);
+        let on_invalid = s.choice("on_invalid", &[("reject", OnInvalid::Reject), ("drop", OnInvalid::Drop)])?;
+        s.finish()?;
+        Ok(Config { identity, layout, windows, grace: grace.unwrap_or(0), updates, late, on_invalid })
+    }
+}
+
+fn windows(s: &mut Settings, has_grace: bool) -> Result<Windows, String> {
+    let (size, advance) = (s.duration("size")?, s.duration("advance")?);
+    let (gap, max_length, sliding) = (s.duration("gap")?, s.duration("max_length")?, s.duration("sliding")?);
+    if size.is_none() && (advance.is_some() || has_grace && gap.or(sliding).is_none()) {
+        return Err(r#""advance" and "grace" need "size"; "grace" also works with "gap" or "sliding""#.into());
+    }
+    if max_length.is_some() && gap.is_none() {
+        return Err(r#""max_length" needs "gap""#.into());
+    }
+    match (size, gap, sliding) {
+        (None, None, None) => Ok(Windows::Endless),
+        (Some(size), None, None) => match advance.unwrap_or(size) {
+            advance if advance == 0 || advance > size || size / advance > MAX_OVERLAP => {
+                Err(format!(r#""size" must be above zero, and 1 to {MAX_OVERLAP} times "advance""#))
+            }
+            advance => Ok(Windows::Fixed(Hops { size, advance })),
+        },
+        (None, Some(gap), None) => match max_length.unwrap_or(DEFAULT_MAX_LENGTH) {
+            max_length if gap == 0 || gap > max_length => {
+                Err(r#""gap" must be above zero and at most "max_length", whose default is "1d""#.into())
+            }
+            max_length => Ok(Windows::Sessions { gap, max_length }),
+        },
+        (None, None, Some(0)) => Err(r#""sliding" must be above zero"#.into()),
+        (None, None, Some(size)) => Ok(Windows::Sliding(size)),
+        _ => Err(r#"give only one of "size", "gap" and "sliding""#.into()),
+    }
+}
+
+fn check(layout: &Layout, windows: Windows) -> Result<(), &'static str> {
+    if layout.threshold.is_some() && !matches!(windows, Windows::Sliding(_)) {
+        return Err(r#""threshold" needs "sliding"; for other windows, filter the results"#);
+    }
+    // These windows merge their lists in timers, which cannot reject the record that makes a list too long.
+    let merges = matches!(windows, Windows::Sessions { .. } | Windows::Sliding(_));
+    if merges && layout.top_records.as_ref().is_some_and(|top| top.ties) {
+        return Err(r#""ties" does not work with "gap" or "sliding""#);
+    }
+    match windows {
+        _ if layout.top_groups.is_none() => Ok(()),
+        Windows::Fixed(hops) if hops.size % hops.advance != 0 => {
+            Err(r#"with "top_groups", "size" must be a multiple of "advance""#)
+        }
+        Windows::Fixed(hops) if hops.size > hops.advance && layout.distinct.len() + layout.picks.len() > 0 => Err(
+            r#""top_groups" with "advance" does not work with "distinct", "first" or "last"; rank in a second derivation"#,
+        ),
+        Windows::Fixed(_) => Ok(()),
+        _ => Err(r#""top_groups" needs "size""#),
+    }
+}

@@ -1,0 +1,182 @@
+//! Takes from a record what its totals need, in one pass over the value.
+
+use crate::groups::Siblings;
+use crate::layout::{Column, Layout};
+use crate::{decimal, distinct, order, top, Refusal, CODE_UNUSABLE};
+use json::{kind, several_reason, Field, Fields, Identity, Kind, CODE_NOT_JSON, CODE_SEVERAL};
+use std::ops::Range;
+use std::rc::Rc;
+
+/// The first and last values of a window share this size, so that any merge of totals fits in the state.
+const MAX_PICKED: usize = 256 << 10;
+
+/// What a match is needed for, with the index of its column or term.
+#[derive(Clone, Copy)]
+enum Use {
+    Number(usize),
+    Distinct(usize),
+    Pick(usize),
+    Term(usize),
+}
+
+/// The parts of one record. Each has the index of its column.
+#[derive(Default)]
+pub struct Parts {
+    pub numbers: Vec<(usize, i128)>,
+    pub distinct: Vec<(usize, distinct::Member)>,
+    /// The places in the value.
+    pub picks: Vec<(usize, Range<usize>)>,
+    terms: Vec<(usize, Range<usize>)>,
+    /// The record's place among the top records.
+    pub order: Vec<u8>,
+}
+
+pub struct Input<'a> {
+    pub at: i64,
+    pub value: &'a [u8],
+    pub parts: &'a Parts,
+}
+
+pub struct Extractor {
+    layout: Rc<Layout>,
+    paths: Vec<Field>,
+    /// For each path.
+    uses: Vec<Use>,
+    /// Of the whole value.
+    whole: Vec<Use>,
+    fields: Fields,
+    siblings: Option<Siblings>,
+    parses: bool,
+    windowed: bool,
+    parts: Parts,
+}
+
+impl Extractor {
+    pub fn new(layout: &Rc<Layout>, by: &Identity, windowed: bool) -> Self {
+        let (mut paths, mut uses, mut whole) = (Vec::new(), Vec::new(), Vec::new());
+        let mut add = |columns: &[Column], usage: fn(usize) -> Use| {
+            for (i, column) in columns.iter().enumerate() {
+                paths.extend(column.field.clone());
+                if column.field.is_some() { &mut uses } else { &mut whole }.push(usage(i));
+            }
+        };
+        add(&layout.fields, Use::Number);
+        add(&layout.distinct, Use::Distinct);
+        add(&layout.picks, Use::Pick);
+        for (i, term) in layout.top_records.iter().flat_map(|top| &top.terms).enumerate() {
+            paths.extend(term.of.clone());
+            uses.extend(term.of.as_ref().map(|_| Use::Term(i)));
+        }
+        let siblings = match by {
+            Identity::Field(_, by) if !paths.is_empty() => Some(Siblings::new(by, &paths)),
+            _ => None,
+        };
+        let (fields, parses) = (Fields::new(&paths), !paths.is_empty() || !layout.is_plain());
+        let (layout, parts) = (layout.clone(), Parts::default());
+        Extractor { layout, paths, uses, whole, fields, siblings, parses, windowed, parts }
+    }
+
+    #[inline(always)]
+    pub fn extract<'a>(&'a mut self, value: &'a [u8], at: i64) -> Result<Input<'a>, Refusal> {
+        if self.parses {
+            self.parse(value, at)?;
+        }
+        if self.windowed && at.unsigned_abs() > 1 << 62 {
+            return Err((CODE_UNUSABLE, "the timestamp is out of range".into()));
+        }
+        Ok(Input { at, value, parts: &self.parts })
+    }
+
+    #[inline(never)]
+    fn parse(&mut self, value: &[u8], at: i64) -> Result<(), Refusal> {
+        self.parts.clear();
+        let all = self.fields.find(value).map_err(|why| (CODE_NOT_JSON, format!("the value is {why}")))?;
+        if self.siblings.as_mut().is_some_and(|siblings| siblings.has_stray(value, all)) {
+            let why = "a field is in another array element than the group; split the array first";
+            return Err((CODE_UNUSABLE, why.into()));
+        }
+        for found in all {
+            let path = &self.paths[found.path];
+            self.parts.take(&self.layout, self.uses[found.path], Some(path), value, found.start..found.end)?;
+        }
+        for &usage in &self.whole {
+            let start = value.len() - value.trim_ascii_start().len();
+            self.parts.take(&self.layout, usage, None, value, start..value.trim_ascii_end().len())?;
+        }
+        self.parts.rank(&self.layout, value, at)
+    }
+}
+
+#[cold]
+fn unusable(path: Option<&Field>, why: &str) -> Refusal {
+    (CODE_UNUSABLE, format!("{} {why}", path.map_or("the value", |path| &path.text)))
+}
+
+impl Parts {
+    fn clear(&mut self) {
+        self.numbers.clear();
+        self.distinct.clear();
+        self.picks.clear();
+        self.terms.clear();
+    }
+
+    #[inline(always)]
+    fn take(
+        &mut self,
+        layout: &Layout,
+        usage: Use,
+        path: Option<&Field>,
+        value: &[u8],
+        place: Range<usize>,
+    ) -> Result<(), Refusal> {
+        let text = &value[place.clone()];
+        let (list, i) = match (usage, kind(text)) {
+            (_, Kind::Null) => return Ok(()),
+            (Use::Number(i), Kind::Number) => {
+                self.numbers.push((i, decimal::parse(text).ok_or_else(|| unusable(path, "is above 1.7e20"))?));
+                return Ok(());
+            }
+            (Use::Number(_), _) => return Err(unusable(path, "is not a number")),
+            (Use::Distinct(i), _) => {
+                self.distinct.push((i, distinct::Member::new(layout.distinct[i].id, text)));
+                return Ok(());
+            }
+            (Use::Pick(_), _) if text.len() > MAX_PICKED / layout.picks.len() => {
+                return Err(unusable(path, &format!("is longer than {} bytes", MAX_PICKED / layout.picks.len())));
+            }
+            (Use::Pick(i), _) => (&mut self.picks, i),
+            (Use::Term(i), _) => (&mut self.terms, i),
+        };
+        if let Some(path) = path.filter(|_| list.iter().any(|(other, _)| *other == i)) {
+            return Err((CODE_SEVERAL, several_reason(path)));
+        }
+        list.push((i, place));
+        Ok(())
+    }
+
+    fn rank(&mut self, layout: &Layout, value: &[u8], at: i64) -> Result<(), Refusal> {
+        let Some(top) = &layout.top_records else { return Ok(()) };
+        self.order.clear();
+        for (i, term) in top.terms.iter().enumerate() {
+            let path = term.of.as_ref();
+            let text = self.terms.iter().find(|(other, _)| *other == i).map(|(_, place)| &value[place.clone()]);
+            match text.map(|text| (text, kind(text))) {
+                None if path.is_none() => order::number(Some(at.into()), term.ascending, &mut self.order),
+                None => return Err(unusable(path, "is missing or null")),
+                Some((text, Kind::Number)) => {
+                    let number = decimal::parse(text).ok_or_else(|| unusable(path, "is above 1.7e20"))?;
+                    order::number(Some(number), term.ascending, &mut self.order);
+                }
+                Some((text, Kind::String)) => order::string(&json::text(text), term.ascending, &mut self.order),
+                Some(_) => return Err(unusable(path, "is neither a number nor a string")),
+            }
+        }
+        let limit = top::MAX_BYTES / top.n;
+        if self.order.len() + value.len() > limit {
+            let why =
+                format!(r#"and its "rank_by" are longer than {limit} bytes; remove fields or lower "top_records""#);
+            return Err(unusable(None, &why));
+        }
+        Ok(())
+    }
+}

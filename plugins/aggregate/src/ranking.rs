@@ -1,0 +1,271 @@
+//! The top groups of tumbling and hopping windows.
+//!
+//! Time is divided into *panes* of one advance, and a record updates only its group's totals in its pane. One timer for
+//! all groups closes the windows in order: it merges a window's panes group by group, stores the groups that are among
+//! the best so far as candidates, and emits the first candidates.
+//!
+//! | Kind | Rest of the key | Content |
+//! |---|---|---|
+//! | `PANE` | The pane's start, the group | Totals |
+//! | `SET` | The pane's start, the group, a `distinct::Member` | A distinct value. Such windows have one pane |
+//! | `WINDOW` | The window's end | Its `Progress`. The key without the end is the timer |
+//! | `CANDIDATE` | The window's end, an `order`, the group | The result without its rank |
+
+use crate::horizon::Horizon;
+use crate::input::Input;
+use crate::keys::Series;
+use crate::layout::{Layout, Measure, Top};
+use crate::step::Step;
+use crate::timer::Timer;
+use crate::totals::{self, Totals};
+use crate::wire::{self, Reader, Writer, FOREIGN};
+use crate::{distinct, emit, order, Outcome};
+use std::rc::Rc;
+use wasmill::{state, Output};
+
+const PANE: u8 = b'p';
+const SET: u8 = b'v';
+const WINDOW: u8 = b'w';
+const CANDIDATE: u8 = b'c';
+
+pub struct Ranking {
+    series: Series,
+    grace: i64,
+    totals: Totals,
+    key: Vec<u8>,
+    value: Vec<u8>,
+    scope: Vec<u8>,
+}
+
+impl Ranking {
+    pub fn new(series: Series, grace: i64, layout: &Rc<Layout>) -> Self {
+        let (key, value, scope) = Default::default();
+        Ranking { series, grace, totals: Totals::new(layout), key, value, scope }
+    }
+
+    #[inline(never)]
+    pub fn add(&mut self, group: &[u8], input: &Input) -> Outcome {
+        let Series { length: size, advance, .. } = self.series;
+        let pane = input.at - input.at.rem_euclid(advance);
+        let closed = Horizon::load(self.grace, &mut self.key, &mut self.value).closed;
+        if pane + size <= closed {
+            return Outcome::Late(pane + size);
+        }
+        self.series.begin(PANE, &mut self.key).time(pane).extend_from_slice(group);
+        if wire::load(&self.key, &mut self.value) {
+            self.totals.read(&self.value);
+        } else {
+            let first_open = if closed > pane { closed - closed.rem_euclid(advance) } else { pane } + advance;
+            if open(self.series, first_open, &self.totals.layout) {
+                state::set_timer(&self.series.key(WINDOW), first_open + self.grace);
+            }
+            self.totals.clear();
+        }
+        self.totals.add(input);
+        if !input.parts.distinct.is_empty() {
+            let scope = self.series.begin(SET, &mut self.scope).time(pane).bytes(group);
+            self.totals.add_distinct(scope, input, &mut self.value);
+        }
+        self.value.clear();
+        self.totals.encode(&mut self.value);
+        state::put(&self.key, &self.value);
+        Outcome::Added
+    }
+}
+
+fn key_at(series: Series, kind: u8, at: i64) -> Vec<u8> {
+    let mut key = series.key(kind);
+    key.time(at);
+    key
+}
+
+/// Notes that a window has records, and reports whether that is new. Each window opens the next one when it closes.
+fn open(series: Series, end: i64, layout: &Layout) -> bool {
+    let key = key_at(series, WINDOW, end);
+    let new = wire::get(&key).is_none();
+    if new {
+        Progress { layout: layout.text.clone(), ..Default::default() }.store(&key);
+    }
+    new
+}
+
+/// How far the closing of a window has come.
+#[derive(Default)]
+struct Progress {
+    layout: Vec<u8>,
+    begun: bool,
+    /// All groups have been compared.
+    merged: bool,
+    /// The next group, or the next candidate.
+    cursor: Vec<u8>,
+    /// The orders of the best groups so far, sorted.
+    best: Vec<u8>,
+    /// The number of candidates that have been taken.
+    taken: u64,
+}
+
+impl Progress {
+    fn decode(stored: &[u8]) -> Self {
+        let mut r = Reader(stored);
+        let (layout, begun, merged) = (r.bytes().to_vec(), r.flag(), r.flag());
+        Progress { layout, begun, merged, cursor: r.bytes().to_vec(), best: r.bytes().to_vec(), taken: r.uint() }
+    }
+
+    fn store(&self, key: &[u8]) {
+        let mut value = Vec::new();
+        value.bytes(&self.layout).uint(self.begun.into()).uint(self.merged.into());
+        state::put(key, value.bytes(&self.cursor).bytes(&self.best).uint(self.taken));
+    }
+
+    /// Reports whether a group is among the best so far. Groups come in the order that breaks their ties.
+    fn offer(&mut self, order: &[u8], top: &Top<Measure>) -> bool {
+        let (width, full) = (order.len(), top.n * order.len());
+        if self.best.len() == full && order >= &self.best[full - width..] {
+            return top.ties && order == &self.best[full - width..];
+        }
+        let (place, length) = (count_better(&self.best, order) * width, self.best.len());
+        self.best.extend_from_slice(order);
+        self.best.copy_within(place..length, place + width);
+        self.best[place..place + width].copy_from_slice(order);
+        self.best.truncate(full);
+        true
+    }
+}
+
+/// The number of orders in `Progress::best` that precede an order.
+fn count_better(best: &[u8], order: &[u8]) -> usize {
+    let (mut low, mut high) = (0, best.len() / order.len());
+    while low < high {
+        let middle = (low + high) / 2;
+        if &best[middle * order.len()..][..order.len()] < order {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    low
+}
+
+pub fn fire(timer: &Timer, out: &mut Output) {
+    let series = timer.series;
+    let (from, to) = (key_at(series, WINDOW, timer.earliest_end()), key_at(series, WINDOW, i64::MAX));
+    let Some((key, stored)) = state::range(&from, &to).next() else { return };
+    let end = Reader(&key[key.len() - 8..]).time();
+    if timer.postponed(end) {
+        return;
+    }
+    let mut progress = Progress::decode(&stored);
+    let layout = match timer.layout {
+        Some(current) if !progress.begun || current.text == progress.layout => current.clone(),
+        _ => Rc::new(Layout::stored(&progress.layout)),
+    };
+    (progress.layout, progress.begun) = (layout.text.clone(), true);
+    let top = layout.top_groups.as_ref().expect(FOREIGN);
+    let mut closing = Closing { series, end, layout: &layout, top, progress, step: Step::default() };
+    closing.progress.merged = closing.progress.merged || closing.merge_panes();
+    if closing.progress.merged && closing.emit_best(out) {
+        state::delete(&key);
+        distinct::sweep(&key_at(series, SET, end - series.length), timer.at);
+    } else {
+        closing.progress.store(&key);
+    }
+    timer.repeat();
+}
+
+/// The next entry of a pane.
+struct Head {
+    pane: i64,
+    key: Vec<u8>,
+    totals: Vec<u8>,
+}
+
+struct Closing<'a> {
+    series: Series,
+    end: i64,
+    layout: &'a Rc<Layout>,
+    top: &'a Top<Measure>,
+    progress: Progress,
+    step: Step,
+}
+
+impl Closing<'_> {
+    /// The entries at which the window's panes continue. It skips empty panes without a search of their own.
+    fn heads(&self) -> Vec<Head> {
+        let (mut heads, mut pane) = (Vec::new(), self.end - self.series.length);
+        let to = key_at(self.series, PANE, self.end);
+        loop {
+            let from = [&key_at(self.series, PANE, pane)[..], &self.progress.cursor].concat();
+            let Some((key, totals)) = state::range(&from, &to).next() else { return heads };
+            let found = Reader(&key[to.len() - 8..]).time();
+            if found == pane || self.progress.cursor.is_empty() {
+                heads.push(Head { pane: found, key, totals });
+                pane = found + self.series.advance;
+            } else {
+                pane = found;
+            }
+        }
+    }
+
+    /// Compares further groups, and reports whether the step has sufficed. No later window needs the first pane.
+    fn merge_panes(&mut self) -> bool {
+        let (series, start, mut heads) = (self.series, self.end - self.series.length, self.heads());
+        if heads.iter().any(|head| head.pane > start) {
+            open(series, self.end + series.advance, self.layout);
+        }
+        let skip = key_at(series, PANE, start).len();
+        let (mut totals, mut part) = (Totals::new(self.layout), Totals::new(self.layout));
+        while let Some(group) = heads.iter().map(|head| &head.key[skip..]).min().map(<[u8]>::to_vec) {
+            if self.step.is_over() {
+                self.progress.cursor = group;
+                return false;
+            }
+            totals.clear();
+            heads.retain_mut(|head| {
+                if head.key[skip..] != group {
+                    return true;
+                }
+                self.step.spend(head.key.len() + head.totals.len());
+                part.read(&head.totals);
+                totals.merge(&part);
+                if head.pane == start {
+                    state::delete(&head.key);
+                }
+                head.key.push(0);
+                let next = state::range(&head.key, &key_at(series, PANE, head.pane + 1)).next();
+                next.map(|entry| (head.key, head.totals) = entry).is_some()
+            });
+            self.consider(&group, &totals);
+        }
+        self.progress.cursor.clear();
+        true
+    }
+
+    fn consider(&mut self, group: &[u8], totals: &Totals) {
+        let mut order = Vec::with_capacity(self.top.terms.len() * order::NUMBER_BYTES);
+        for term in &self.top.terms {
+            order::number(totals.measure(term.of), term.ascending, &mut order);
+        }
+        if self.progress.offer(&order, self.top) {
+            let mut result = Vec::new();
+            totals.render(Some((self.end - self.series.length, self.end)), &mut result);
+            state::put(&[&key_at(self.series, CANDIDATE, self.end), &order, group].concat(), &result);
+            self.step.spend(result.len() + self.progress.best.len());
+        }
+    }
+
+    /// Emits or discards further candidates, and reports whether the step has sufficed.
+    fn emit_best(&mut self, out: &mut Output) -> bool {
+        let (top, end, Progress { cursor, best, taken, .. }) = (self.top, self.end, &mut self.progress);
+        let width = top.terms.len() * order::NUMBER_BYTES;
+        self.step.walk(&key_at(self.series, CANDIDATE, end), cursor, |key, rest, mut result| {
+            let (order, group) = rest.split_at(width);
+            *taken += 1;
+            let rank = if top.ties { count_better(best, order) as u64 + 1 } else { *taken };
+            if rank <= top.n as u64 {
+                totals::extend(&mut result, &format!(r#""rank":{rank}"#));
+                emit(group, &result, Some(end), out);
+            }
+            state::delete(key);
+        })
+    }
+}

@@ -1,0 +1,143 @@
+//go:build !race
+
+package plugins_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/wasmill/wasmill/core/record"
+)
+
+func TestAggregateUpdates(t *testing.T) {
+	const top = `{"top_records":2,"rank_by":"value.p"}`
+	for name, steps := range map[string][]string{
+		"top records only when they change": {
+			top, `1 a {"p":1} > a {"top":[{"p":1}]}`, `1 a {"p":3.0} > a {"top":[{"p":3.0},{"p":1}]}`, `1 a {"p":0}`,
+			`2 a {"p":1,"n":2}`, `0 a {"p":1,"n":3} > a {"top":[{"p":3.0},{"p":1,"n":3}]}`, "1 a null",
+		},
+		"strings rank after numbers": {
+			`{"top_records":3,"rank_by":"value.p desc"}`, `1 a {"p":"a"} > a {"top":[{"p":"a"}]}`,
+			`1 a {"p":"a\u0000"} > a {"top":[{"p":"a\u0000"},{"p":"a"}]}`, `1 a {"p":-1} > a {"top":[{"p":-1},{"p":"a\u0000"},{"p":"a"}]}`,
+		},
+		"another ranking starts again": {
+			top, `1 a {"p":9} > a {"top":[{"p":9}]}`, `{"top_records":2,"rank_by":"timestamp"}`, `1 a 7 > a {"top":[7],"partial":true}`,
+		},
+		"distinct values compare as groups do": {
+			`{"distinct":["u"]}`, `1 a {"u":1} > a {"count":1,"distinct":{"u":1}}`, `1 a [{"u":1.0},{"u":"1"},{"u":""}] > a {"count":2,"distinct":{"u":2}}`,
+			`1 b {"u":null} > b {"count":1,"distinct":{"u":0}}`,
+		},
+		"distinct values of another by do not count": {
+			`{"distinct":["u"]}`, `1 a {"u":"a"} > a {"count":1,"distinct":{"u":1}}`,
+			`{"distinct":["u"],"by":"value.u"}`, `1 a {"u":"a"} > a {"count":1,"distinct":{"u":1}}`,
+		},
+		"distinct is added to a released count, removed and added": {
+			`0.3.0{}`, `1 a {"u":1} > a {"count":1}`, `{"distinct":["u"]}`, `1 a {"u":1} > a {"count":2,"distinct":{"u":1},"partial":true}`,
+			`{}`, `1 a {} > a {"count":3,"partial":true}`,
+			`{"distinct":["u"]}`, `1 a {"u":1} > a {"count":4,"distinct":{"u":1},"partial":true}`,
+		},
+		"last by purchase time": {
+			`{"last":["value"]}`, `5 a 1 > a {"count":1,"last":{"value":1}}`, `4 a 2 > a {"count":2,"last":{"value":1}}`,
+			`6 a "x" > a {"count":3,"last":{"value":"x"}}`, "7 a x > rejected 1",
+		},
+		"a sum that overflows in a merge is null": {
+			`{"gap":"10ms","fields":["n"]}`, `9 a {"n":1e20}`, `10 a {"n":1e20}`,
+			`99 b {} > a {"start":9,"end":20,"count":2,"fields":{"n":{"count":2,"sum":null,"min":100000000000000000000,` +
+				`"max":100000000000000000000,"avg":null}}}`,
+		},
+		"an episode survives another threshold": {
+			`{"sliding":"10ms","threshold":2}`, "1 a x", "2 a x", "3 a x" + window("a", -7, 3, 2), `{"sliding":"10ms","threshold":3}`,
+			"4 a x", "20 a x", "21 a x", "22 a x", `{}`, `23 b x > b {"count":1}` + window("a", 13, 23, 3),
+		},
+		"late records": {
+			`{"gap":"10ms","grace":"2ms","late":"route","late_topic":"late"}`, "5 a x", "3 a x", "2 a x > to late",
+			"17 b x" + window("a", 3, 15, 2),
+		},
+	} {
+		t.Run(name, func(t *testing.T) { newPartition(t, "aggregate").play(steps...) })
+	}
+}
+
+func TestAggregateRejectsOnlyTheBadRecord(t *testing.T) {
+	const top, secret = `{"top_records":1000,"rank_by":"value.p","size":"1s"}`, "s3cret"
+	for _, c := range []struct {
+		config, key, value string
+		at                 int64
+		want               string
+	}{
+		{top, "k", `{"q":"s3cret"}`, 0, "value.p is missing or null"},
+		{top, "k", `{"p":{"s3cret":1}}`, 0, "neither a number nor a string"},
+		{top, "k", `[{"p":"s3cret"},{"p":1}]`, 0, "matches several fields"},
+		{top, "k", `{"p":"` + strings.Repeat(secret, 50) + `"}`, 0, "longer than 524 bytes"},
+		{top, "k", `s3cret`, 0, "the value is not"},
+		{`{"first":["p"]}`, "k", `{"p":"` + strings.Repeat(secret, 50_000) + `"}`, 0, "p is longer than 262144 bytes"},
+		{`{"by":"value.a.g","last":["a.p"]}`, "k", `{"a":[{"g":1},{"p":"s3cret"}]}`, 0, "another array element"},
+		{`{"gap":"1s"}`, "k", `{}`, 1<<62 + 1, "timestamp is out of range"},
+		{`{"sliding":"1s"}`, strings.Repeat(secret, 650), `{}`, 0, "the group is longer"},
+		{`{}`, "\xff\x00agg\xffh", `{}`, 0, "reserved"},
+	} {
+		p := newPartition(t, "aggregate")
+		p.configure(c.config)
+		v := p.step(record.Record{Key: []byte(c.key), Value: []byte(c.value), Timestamp: c.at}).Verdicts[0]
+		if !v.Discarded || v.Failed || !strings.Contains(v.Message, c.want) || strings.Contains(v.Message, secret) {
+			t.Errorf("%s: %.200v, want %s", c.config, v, c.want)
+		}
+		if v := p.step(record.Record{Value: []byte(`{"p":1}`)}).Verdicts[0]; v.Discarded {
+			t.Errorf("%s: the next record: %+v", c.config, v)
+		}
+	}
+}
+
+func TestAggregateRejectsTheTieThatDoesNotFit(t *testing.T) {
+	large := `1 a {"p":1,"text":"` + strings.Repeat("x", 200<<10) + `"}`
+	newPartition(t, "aggregate").play(`{"top_records":1,"rank_by":"value.p","ties":true,"size":"10ms","on_invalid":"drop"}`,
+		large, large, large+" > rejected 5", `2 a {"p":2}`, `10 a {"p":0} > a {"start":0,"end":10,"top":[{"p":2}]}`)
+}
+
+func TestAggregateTakesTheLongestGroups(t *testing.T) {
+	e := purchase{group: strings.Repeat("g", 3840), at: -1 << 62}
+	ranked := computing{topGroups: 1, stats: true, distinct: true, ofAmount: true}
+	for _, a := range []aggregation{{tumbling, allTotals}, {sessions, allTotals}, {sliding, allTotals}, {tumbling, ranked}} {
+		h := newAggregateRun(t)
+		h.use(a)
+		for i := range 600 { // more than one step
+			e.user = fmt.Sprintf("%040d", i)
+			h.send(e)
+		}
+		h.send(purchase{group: "other"})
+		if got := h.finish(); len(got) != 2 || !strings.Contains(got[0], `"user":600`) {
+			t.Errorf("%s: %d results", a.config(), len(got))
+		}
+	}
+}
+
+func TestAggregateRefusesMistakes(t *testing.T) {
+	refusals(t, "aggregate", map[string]string{
+		`{"size":"1s","gap":"1s"}`:                                       "only one of",
+		`{"gap":"2d"}`:                                                   `at most "max_length"`,
+		`{"gap":"0s"}`:                                                   "above zero",
+		`{"sliding":"0s"}`:                                               "above zero",
+		`{"max_length":"1s"}`:                                            `needs "gap"`,
+		`{"gap":"1s","advance":"1s"}`:                                    `need "size"`,
+		`{"gap":"1s","emit":"updates"}`:                                  `it can be "final"`,
+		`{"size":"1s","top_groups":1,"emit":"updates"}`:                  `it can be "final"`,
+		`{"size":"1s","threshold":5}`:                                    `needs "sliding"`,
+		`{"sliding":"1s","threshold":"5"}`:                               "must be a number",
+		`{"sliding":"1s","threshold_of":"count"}`:                        `needs "threshold"`,
+		`{"sliding":"1s","threshold":5,"threshold_of":"sum(n)"}`:         `"n" is not in "fields"`,
+		`{"top_groups":1}`:                                               `needs "size"`,
+		`{"size":"1s","top_groups":0}`:                                   "1 to 1000",
+		`{"size":"1s","top_groups":1,"rank_by":"value.n"}`:               `use "count"`,
+		`{"size":"5s","advance":"2s","top_groups":1}`:                    "multiple",
+		`{"size":"4s","advance":"2s","top_groups":1,"distinct":["u"]}`:   "second derivation",
+		`{"size":"1s","top_groups":1,"top_records":1}`:                   "only one of",
+		`{"top_records":1}`:                                              `"rank_by" needs`,
+		`{"top_records":1,"rank_by":"price"}`:                            `"value.price"`,
+		`{"top_records":1,"rank_by":[1]}`:                                "list of strings",
+		`{"top_records":1,"rank_by":"timestamp","fields":["n"]}`:         "does not work with",
+		`{"top_records":1,"rank_by":"timestamp","ties":true,"gap":"1s"}`: `"ties" does not work`,
+		`{"ties":true}`:                                                  `need "top_records"`,
+		`{"distinct":["u","u"]}`:                                         "cannot have both",
+	})
+}
