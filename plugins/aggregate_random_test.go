@@ -164,7 +164,7 @@ func aggregations() (all []aggregation) {
 		aggregation{tumbling, computing{topGroups: 2, ties: true}},
 		aggregation{hopping, computing{topGroups: 1, ties: true}},
 		aggregation{hopping, computing{topGroups: 3, stats: true, ofAmount: true}},
-		aggregation{sliding, computing{threshold: 5, distinct: true}},
+		aggregation{sliding, computing{threshold: 4, distinct: true}},
 		aggregation{sliding, computing{threshold: 12, stats: true, ofAmount: true}},
 	)
 }

@@ -4,11 +4,31 @@ package plugins_test
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
 	"github.com/wasmill/wasmill/core/record"
 )
+
+// TestAggregateExamples runs each configuration in docs/aggregate.md with the table that follows it.
+func TestAggregateExamples(t *testing.T) {
+	page, err := os.ReadFile("../docs/aggregate.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, block := range strings.Split(string(page), "\n```json\n")[1:] {
+		config, rest, _ := strings.Cut(block, "\n```\n\n| Time | Key | Value | Results |\n|---|---|---|---|\n")
+		table, _, _ := strings.Cut(rest, "\n\n")
+		steps := []string{config}
+		for row := range strings.SplitSeq(table, "\n") {
+			cells := strings.Split(strings.ReplaceAll(strings.Trim(row, "| "), "`", ""), " | ")
+			results := strings.ReplaceAll(strings.Join(cells[2:], " > "), "<br>", " > ")
+			steps = append(steps, cells[0]+" "+cells[1]+" "+results)
+		}
+		newPartition(t, "aggregate").play(steps...)
+	}
+}
 
 func TestAggregateUpdates(t *testing.T) {
 	const top = `{"top_records":2,"rank_by":"value.p"}`

@@ -95,9 +95,9 @@ fn check(layout: &Layout, windows: Windows) -> Result<(), &'static str> {
         Windows::Fixed(hops) if hops.size % hops.advance != 0 => {
             Err(r#"with "top_groups", "size" must be a multiple of "advance""#)
         }
-        Windows::Fixed(hops) if hops.size > hops.advance && layout.distinct.len() + layout.picks.len() > 0 => Err(
-            r#""top_groups" with "advance" does not work with "distinct", "first" or "last"; rank in a second derivation"#,
-        ),
+        Windows::Fixed(hops) if hops.size > hops.advance && layout.distinct.len() + layout.picks.len() > 0 => {
+            Err(r#"hopping "top_groups" cannot have "distinct", "first" or "last"; rank in a second derivation"#)
+        }
         Windows::Fixed(_) => Ok(()),
         _ => Err(r#""top_groups" needs "size""#),
     }

@@ -1,4 +1,4 @@
-//! Sets of distinct values. Each value has its own key in the state, after the set's *scope*, so a set has no size limit.
+//! Sets of distinct values. Each value has its own key, after the set's *scope*, so a set has no size limit.
 
 use crate::input::Input;
 use crate::keys;

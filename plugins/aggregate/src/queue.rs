@@ -1,8 +1,8 @@
 //! The cells of a group's latest sliding window, oldest first.
 //!
 //! A minimum cannot be subtracted when its cell leaves the window, so the queue consists of two stacks. An entry in
-//! `front..middle` holds the totals from itself up to `middle`. An entry in `middle..end` holds its own, and `back` those
-//! of all. Each entry moves to the first stack once, so the work per cell does not grow with the window.
+//! `front..middle` holds the totals from itself up to `middle`. An entry in `middle..end` holds its own, and `back`
+//! those of all. Each entry moves to the first stack once, so the work per cell does not grow with the window.
 
 use crate::distinct;
 use crate::keys::Series;
@@ -187,7 +187,7 @@ impl<'a> Queue<'a> {
         all
     }
 
-    /// Notes that the window at a timestamp has reached the threshold. An episode ends when none has for a window's length.
+    /// Notes that a window has reached the threshold. An episode ends when none has for a window's length.
     pub fn begins_episode(&mut self, at: i64) -> bool {
         std::mem::replace(&mut self.reached, at) <= at - self.series.length
     }

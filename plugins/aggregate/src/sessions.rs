@@ -1,8 +1,8 @@
 //! Sessions: runs of a group's records that are less than a gap apart.
 //!
 //! Time is divided into *cells* of one gap. The records of a cell always share a session, so a record updates only its
-//! cell, whatever the order of arrival. When no record can follow a cell's last one any more, its timer either merges it
-//! into the next cell or emits the session.
+//! cell, whatever the order of arrival. When no record can follow a cell's last one any more, its timer either merges
+//! it into the next cell or emits the session.
 //!
 //! | Kind | Rest of the key | Content |
 //! |---|---|---|

@@ -22,8 +22,9 @@ impl Step {
         self.spent >= BYTES
     }
 
-    /// Visits the entries whose keys begin with `scope`, and reports whether it has reached the end. `cursor` says where
-    /// to continue; it is empty at the start and at the end. `visit` gets the key, its rest after the scope, and the value.
+    /// Visits the entries whose keys begin with `scope`, and reports whether it has reached the end. `cursor` says
+    /// where to continue; it is empty at the start and at the end. `visit` gets the key, its rest after the scope, and
+    /// the value.
     pub fn walk(&mut self, scope: &[u8], cursor: &mut Vec<u8>, mut visit: impl FnMut(&[u8], &[u8], Vec<u8>)) -> bool {
         let (from, to) = ([scope, cursor].concat(), keys::behind(scope));
         cursor.clear();

@@ -52,8 +52,8 @@ impl<'a> Timer<'a> {
         self.at - self.horizon.longest
     }
 
-    /// The first time in `from..to` at which a group has an entry of a kind. Such an entry can only be left if its timer
-    /// is from a longer grace period.
+    /// The first time in `from..to` at which a group has an entry of a kind. Such an entry can only be left if its
+    /// timer is from a longer grace period.
     pub fn overtaken(&self, kind: u8, group: &[u8], from: i64, to: i64) -> Option<i64> {
         if self.horizon.longest == self.horizon.grace {
             return None;

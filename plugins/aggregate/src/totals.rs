@@ -1,4 +1,4 @@
-//! The totals of some records of one group. They do not depend on the order in which records are added or totals merged.
+//! The totals of some records of one group. They do not depend on the order of additions and merges.
 
 use crate::input::Input;
 use crate::layout::{Column, Layout, Measure};
