@@ -73,6 +73,14 @@ func (s Stage) by() string {
 	}
 }
 
+// ranksGroups reports whether a stage compares its groups, which must then share a partition.
+func (s Stage) ranksGroups() bool { return s.Plugin == "aggregate" && s.setting("top_groups") != nil }
+
+// hasWindows reports whether an aggregate's totals end.
+func (s Stage) hasWindows() bool {
+	return s.setting("size") != nil || s.setting("gap") != nil || s.setting("sliding") != nil
+}
+
 // Analyze returns the grouping of a derivation's stages. rekeyed says that the source has records outside the partitions
 // of their keys. certain is false if Regroups only follows from a module that may change keys.
 //
@@ -83,6 +91,9 @@ func Analyze(stages []Stage, rekeyed bool) (g metadata.Grouping, certain bool) {
 	for i, s := range stages {
 		if s.Stateful {
 			by := s.by()
+			if s.ranksGroups() {
+				by = ""
+			}
 			regroups := by != metadata.GroupByKey || !byKey
 			certain = certain || by != metadata.GroupByKey || known
 			if !g.Stateful {
@@ -139,7 +150,7 @@ func KeepsPlaces(stages []Stage) bool { return PassesRows(stages) && !Has(stages
 
 // UsesTime reports whether the results of a stage may depend on stream time.
 func UsesTime(stages []Stage) bool {
-	return slices.ContainsFunc(stages, func(s Stage) bool { return s.Stateful && (s.Plugin != "aggregate" || s.setting("size") != nil) })
+	return slices.ContainsFunc(stages, func(s Stage) bool { return s.Stateful && (s.Plugin != "aggregate" || s.hasWindows()) })
 }
 
 // CountsKeys reports whether the first stateful stage other than unique is an aggregate whose groups are the keys of the source.

@@ -96,6 +96,7 @@ func TestAnalyze(t *testing.T) {
 		"after masked values":            {[]Stage{plugin("pii", `{}`), count}, false, keyed(1), false},
 		"source with a rekey":            {[]Stage{count}, true, moved(0, "key"), true},
 		"unique by field":                {[]Stage{plugin("unique", `{"by":"value.id"}`)}, false, moved(0, ""), true},
+		"top groups":                     {[]Stage{plugin("aggregate", `{"size":"1h","top_groups":3}`)}, false, moved(0, ""), true},
 		"two groupings":                  {[]Stage{once, byUser}, false, moved(0, ""), true},
 		"rekey between two states":       {[]Stage{count, rekey, count}, false, moved(0, ""), true},
 		"field named by a secret":        {[]Stage{plugin("aggregate", `{"by":{"$secret":"s"}}`)}, false, moved(0, ""), true},
@@ -103,6 +104,14 @@ func TestAnalyze(t *testing.T) {
 	} {
 		if got, certain := Analyze(c.stages, c.rekeyed); got != c.want || certain != c.certain {
 			t.Errorf("%s: %+v, certain %t", name, got, certain)
+		}
+	}
+}
+
+func TestEveryKindOfWindowUsesTime(t *testing.T) {
+	for config, want := range map[string]bool{`{}`: false, `{"size":"1s"}`: true, `{"gap":"1s"}`: true, `{"sliding":"1s"}`: true} {
+		if got := UsesTime([]Stage{{Plugin: "aggregate", Config: []byte(config), Stateful: true}}); got != want {
+			t.Errorf("%s: %t", config, got)
 		}
 	}
 }
