@@ -97,6 +97,8 @@ func (all steps) valueStage(index int) serde.Stage {
 		stage.Later, stage.Copies = s.Value.Sources(all.pathsAfter(index)), s.Value
 		stage.Encoder = all.encoder(index, s.Value)
 		stage.Encoder.Direct = stage.Encoder.Own
+	case s.Decode && s.plugin == "aggregate": // its results stay JSON
+		stage.Later = s.Value.Sources(all.pathsAfter(index))
 	case s.Decode && s.Value.Relocates():
 		stage.Encoder = serde.Encoder{Conversion: schema.Conversion{Route: schema.Route{s.Value}, Direct: true}, Own: true}
 	}

@@ -53,7 +53,8 @@ type Field struct {
 var pathSettings = map[string][]string{
 	"redact": {"remove", "mask", "hash"}, "pii": {"fields"}, "project": {"fields"}, "rename": {"fields"},
 	"cast": {"fields"}, "split": {"field"}, "rekey": {"fields"}, "enrich": {"by"}, "sample": {"by"}, "dedupe": {"by"},
-	"unique": {"by"}, "aggregate": {"by", "fields"}, "convert": {"columns"}, "lookup": {"key"}, "compute": {"remove"},
+	"unique": {"by"}, "convert": {"columns"}, "lookup": {"key"}, "compute": {"remove"},
+	"aggregate": {"by", "fields", "distinct", "first", "last", "rank_by"},
 }
 
 // Fields returns the fields of the value that a plugin reads with a configuration, except those in conditions and
@@ -64,9 +65,12 @@ func Fields(name string, config []byte) (all []Field) {
 		return nil
 	}
 	for _, setting := range pathSettings[name] {
-		rooted := setting == "by" || name == "lookup" // it can also name the key, the whole value or a header
+		rooted := setting == "by" || setting == "rank_by" || name == "lookup" // it can also name the key, the whole value or a header
 		for _, text := range texts(settings[setting], name == "project" || name == "lookup") {
-			if rooted && namesRecordPart(text) {
+			if name == "aggregate" {
+				text = aggregatedField(setting, text)
+			}
+			if text == "" || rooted && namesRecordPart(text) {
 				continue
 			}
 			path, err := schema.ParsePath(text)
@@ -81,6 +85,20 @@ func Fields(name string, config []byte) (all []Field) {
 		}
 	}
 	return all
+}
+
+// aggregatedField returns the path in a setting of aggregate, or "" if it names the whole value, the timestamp or a total.
+func aggregatedField(setting, text string) string {
+	switch {
+	case setting == "rank_by" && (strings.HasPrefix(text, "value") || strings.HasPrefix(text, "$")):
+		if path, found := strings.CutSuffix(text, " asc"); found {
+			return path
+		}
+		return strings.TrimSuffix(text, " desc")
+	case setting == "rank_by", setting != "fields" && text == "value":
+		return ""
+	}
+	return text
 }
 
 func namesRecordPart(text string) bool {

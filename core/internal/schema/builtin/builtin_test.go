@@ -45,6 +45,8 @@ func TestFields(t *testing.T) {
 		{"project", `{"fields":{"out":"in"}}`, "fields[[in]] "},
 		{"rename", `{"fields":{"in":"out"}}`, "fields[[in]] "},
 		{"aggregate", `{"by":"value.a","fields":["n"]}`, "by[[a]] fields[[n]] "},
+		{"aggregate", `{"distinct":["u"],"first":["value"],"last":["n"],"rank_by":"sum(n)"}`, "distinct[[u]] last[[n]] "},
+		{"aggregate", `{"rank_by":["value.a asc","timestamp","value.b desc"]}`, "rank_by[[a]] rank_by[[b]] "},
 		{"dedupe", `{"by":"key"}`, ""},
 		{"convert", `{"to":"json","columns":["a"]}`, ""},
 		{"lookup", `{"table":"t","key":"value.a.b","into":"c","fields":["d"]}`, "key[[a b]] "},

@@ -76,7 +76,9 @@ func Describe(name string, config []byte) Plugin {
 		p.Value.Interprets = s["logical_types"] == "convert"
 	case "lookup":
 		p.join(s)
-	case "aggregate", "convert":
+	case "aggregate":
+		p.Value.Moves = aggregated(s)
+	case "convert":
 		p.Value.Moves = nil
 	}
 	for i := range p.Paths {
@@ -106,6 +108,23 @@ func (p *Plugin) take(part [][]string, orKeeps bool) {
 	if p.Value.Moves = []schema.Move{{From: part}}; orKeeps {
 		p.Value.Moves = append(p.Value.Moves, schema.Stay)
 	}
+}
+
+// aggregated returns the moves of the values that aggregate copies into its results.
+func aggregated(s settings) (moves []schema.Move) {
+	if s["top_records"] != nil {
+		moves = append(moves, schema.Move{To: []string{"top"}, From: schema.Stay.From})
+	}
+	for _, setting := range []string{"first", "last"} {
+		for _, text := range texts(s[setting], false) {
+			move := schema.Move{To: []string{setting, text}, From: schema.Stay.From}
+			if path, err := schema.ParsePath(text); err == nil && text != "value" {
+				move.From = path.Readings
+			}
+			moves = append(moves, move)
+		}
+	}
+	return moves
 }
 
 // renamed returns the moves of rename, whose paths all refer to the input.

@@ -40,6 +40,9 @@ func TestSourcesOfOutputPaths(t *testing.T) {
 		{"compute", `{"value":{"c":"value.c"}}`, "e", "", ""},
 		{"compute", `{"value":"(value.orders)"}`, "mail", "[[orders mail]]", ""},
 		{"aggregate", `{}`, "count", "", ""},
+		{"aggregate", `{"top_records":3}`, "top.u.mail", "[[u mail]]", ""},
+		{"aggregate", `{"first":["a.u"]}`, "first['a.u'].mail", "[[a u mail]]", ""},
+		{"aggregate", `{"last":["value"]}`, "last.value.mail", "[[mail]]", ""},
 		{"", `{}`, "c.mail", "[[c mail]]", "[[c mail]][[mail]]"},
 	} {
 		p := Describe(c.name, []byte(c.config))
