@@ -100,8 +100,18 @@ export const forms = new Map<string, FormField[]>(
     aggregate: [
       by("Group by"),
       list("fields", "Numeric fields", "amount"),
+      list("distinct", "Count distinct values of", "user"),
+      list("first", "First value of", "price"),
+      list("last", "Last value of", "price"),
       text("size", "Window size", "1m"),
+      text("gap", "Or session gap", "30m"),
+      text("sliding", "Or sliding window", "5m"),
       text("grace", "Grace period", "None"),
+      { type: "number", name: "threshold", label: "Threshold of a sliding window" },
+      { type: "number", name: "top_groups", label: "Top groups" },
+      { type: "number", name: "top_records", label: "Or top records" },
+      list("rank_by", "Rank by", "count, or value.price"),
+      flag("ties", "Keep ties"),
       choice("emit", "Emit", "final", "updates"),
     ],
     convert: [
