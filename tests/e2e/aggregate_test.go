@@ -1,0 +1,119 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/wasmill/wasmill/core/replica/replicatest"
+	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/tests/harness"
+)
+
+// aggregateInto creates a derivation with its output topic. An empty partition holds its stream time.
+func aggregateInto(t *testing.T, b *harness.Broker, source, output string, stages ...string) {
+	t.Helper()
+	topic(t, b.Client(t), output, 1)
+	args := []string{"derive", "create", output, "--topic", source, "--output", output, "--idle-timeout", "off"}
+	for _, stage := range stages {
+		args = append(args, "--stage", stage)
+	}
+	cliOutput(t, b, args...)
+}
+
+// awaitResults compares "KEY VALUE" of the records of a topic, in any order.
+func awaitResults(t *testing.T, c *client.Client, name string, want ...string) {
+	t.Helper()
+	var got []string
+	awaitEnd(t, c, name, 0, 1)
+	replicatest.Await(t, name+" has its results", func() bool {
+		got = nil
+		for _, r := range rows(t, c, name, 0) {
+			got = append(got, r.Key+" "+r.Value)
+		}
+		return len(got) >= len(want)
+	})
+	slices.Sort(got)
+	if slices.Sort(want); !slices.Equal(got, want) {
+		t.Errorf("%s has\n%s\nwant\n%s", name, strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+// User i has 2i+1 clicks, one second apart, on i+1 pages. They are in random partitions, and those are read in any order.
+func TestAggregateIsExactAcrossPartitions(t *testing.T) {
+	t.Parallel()
+	const users, partitions, hour = 12, 4, 3_600_000
+	b := harness.Start(t, harness.Options{})
+	c := b.Client(t)
+	pushPlugins(t, c, "aggregate")
+	topic(t, c, "clicks", partitions)
+	start := time.Now().Add(-24 * time.Hour).Truncate(time.Hour).UnixMilli()
+	first, rng := start+55_000, rand.New(rand.NewPCG(1, 2))
+	send := func(at int64, partition int, value string) string {
+		return fmt.Sprintf(`{"partition":%d,"timestamp":%d,"value":%s}`, partition, at, must(json.Marshal(value))(t))
+	}
+	var clicks, sessions, alerts, top []string
+	for i := range int64(users) {
+		for n := range 2*i + 1 {
+			clicks = append(clicks, send(first+n*1000, rng.IntN(partitions), fmt.Sprintf(`{"user":%d,"page":%d}`, i, n/2)))
+		}
+		sessions = append(sessions, fmt.Sprintf(`%d {"start":%d,"end":%d,"count":%d,"distinct":{"page":%d},"last":{"page":%[1]d}}`,
+			i, first, first+2*i*1000+3000, 2*i+1, i+1))
+		if 2*i+1 >= 8 {
+			alerts = append(alerts, fmt.Sprintf(`%d {"start":%d,"end":%d,"count":8}`, i, first+7001-60_000, first+7001))
+		}
+		if i >= 2 {
+			top = append(top, fmt.Sprintf(`%d {"start":%d,"end":%d,"count":%d,"rank":%d}`, i, start, start+hour, 2*i+1, users-i))
+		}
+	}
+	rng.Shuffle(len(clicks), func(i, j int) { clicks[i], clicks[j] = clicks[j], clicks[i] })
+	aggregateInto(t, b, "clicks", "sessions",
+		`aggregate,config={"by":"value.user","gap":"3s","grace":"30s","distinct":["page"],"last":["page"]}`)
+	aggregateInto(t, b, "clicks", "alerts", `aggregate,config={"by":"value.user","sliding":"1m","grace":"30s","threshold":8}`)
+	aggregateInto(t, b, "clicks", "top", `aggregate,config={"by":"value.user","size":"1h","top_groups":10}`)
+	cliOutput(t, b, "produce", "clicks", "--format", "ndjson", "--file", inputFile(t, clicks...))
+	b.Kill(t)
+	b = b.Restart(t)
+
+	var later []string
+	for p := range partitions {
+		later = append(later, send(start+hour, p, `{"user":"later"}`))
+	}
+	cliOutput(t, b, "produce", "clicks", "--format", "ndjson", "--file", inputFile(t, later...))
+	c = b.Client(t)
+	awaitResults(t, c, "sessions", sessions...)
+	awaitResults(t, c, "alerts", alerts...)
+	awaitResults(t, c, "top", top...)
+}
+
+func TestAggregateKeepsDecodedValues(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{})
+	c := b.Client(t)
+	pushPlugins(t, c, "aggregate", "redact")
+	for name, renamed := range map[string]sr.Schema{
+		"avro": {Schema: `{"type":"record","name":"User","fields":[{"name":"id","type":"long"},` +
+			`{"name":"email","type":"string","aliases":["mail"]}]}`},
+		"proto": {Type: sr.TypeProtobuf, Schema: `syntax = "proto2"; message User { required int64 id = 1; optional string email = 2; }`},
+	} {
+		typedTopic(t, b, name, userSchemas[name])
+		send := func(value string) {
+			cliOutput(t, b, "produce", name, "--file", inputFile(t, value), "--value-subject="+name+"-value")
+		}
+		send(`{"id":1,"mail":"a@x.org"}`)
+		must(registryOf(t, b).CreateSchema(deadline(t), name+"-value", renamed))(t)
+		send(`{"id":2,"email":"b@x.org"}`)
+		aggregateInto(t, b, name, name+"-totals", `aggregate,decode=true,config={"distinct":["mail"],"first":["id"]}`)
+		aggregateInto(t, b, name, name+"-top", `aggregate,decode=true,config={"top_records":1,"rank_by":"value.id"}`,
+			`redact,config={"mask":["top.mail"]}`)
+		awaitResults(t, c, name+"-totals",
+			` {"count":1,"distinct":{"mail":1},"first":{"id":1}}`, ` {"count":2,"distinct":{"mail":2},"first":{"id":1}}`)
+		awaitResults(t, c, name+"-top", ` {"top":[{"id":1,"mail":"[redacted]"}]}`, ` {"top":[{"id":2,"mail":"[redacted]"}]}`)
+	}
+}
