@@ -71,6 +71,21 @@ func subjectOf(t *Topic) TopicSubject {
 // shapeSettings are the settings with which built-in plugins move or replace fields.
 var shapeSettings = []string{
 	"envelope", "field", "fields", "flatten", "hash", "into", "keep_parent", "logical_types", "mask", "on_invalid", "on_missing", "remove",
+	"set", "value", "first", "last", "top_records",
+}
+
+// decodesToJSON reports whether a stage can turn parts of values with a schema into plain JSON. The plugin aggregate needs no
+// encode for that.
+func (s Stage) decodesToJSON() bool {
+	if !s.Decode || s.Encode != "" || !s.hasState() {
+		return s.EncodesJSON()
+	}
+	var copies struct {
+		First, Last any
+		Top         any `json:"top_records"`
+	}
+	_ = json.Unmarshal(s.Config, &copies) // any other JSON has no settings
+	return copies.First != nil || copies.Last != nil || copies.Top != nil
 }
 
 // ShapeOf returns a stage's configuration without the settings that move no field. Those can be large or secret.
@@ -145,6 +160,9 @@ func (h History) writersOf(n flow.Node) (all []FormerWriter) {
 		w := FormerWriter{Input: subjectOf(h.Topic(input)), Output: subjectOf(h.Topic(output)).ID, AllWrites: allWrites}
 		for _, s := range stages {
 			former := FormerStage{Config: ShapeOf(s.Config), Encode: s.Encode, SchemaID: s.SchemaID}
+			if s.Encode == "" && s.decodesToJSON() {
+				former.Encode = EncodeJSON
+			}
 			if m := h.Module(s.Module, s.Version); m != nil {
 				former.SHA256 = m.SHA256
 			}
@@ -193,7 +211,7 @@ func (h History) othersOf(n flow.Node) (ids []TopicID) {
 // MakesPlainJSON reports whether a pipeline or derivation can turn values with a schema into plain JSON, or once could.
 // That includes those in the sources of links, if they have reported aliases.
 func (h History) MakesPlainJSON() bool {
-	converts := func(s Stage) bool { return s.EncodesJSON() || len(s.Tables) > 0 }
+	converts := func(s Stage) bool { return s.decodesToJSON() || len(s.Tables) > 0 }
 	for _, d := range h.derivations.All() {
 		if slices.ContainsFunc(d.Stages, converts) || len(d.Inputs) > 0 { // a join needs no encode
 			return true

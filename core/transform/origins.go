@@ -213,7 +213,7 @@ func leaving(all steps, isOutput bool, end position, tables func(stage int, at p
 		for i, s := range slices.Backward(all[:passed]) {
 			at.retyped = at.retyped || s.SchemaID != 0
 			tables(i, at.before(s.Row, true))
-			at = at.before(s.Value, s.EncodesJSON())
+			at = at.before(s.Value, s.EncodesJSON() || s.Decode && s.Encode == "" && s.plugin == "aggregate")
 		}
 		input(at)
 	}

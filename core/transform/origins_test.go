@@ -16,6 +16,8 @@ func TestShapeOfKeepsWhatMovesFields(t *testing.T) {
 		{"split", `{"field":"a","on_missing":"keep"}`}, {"split", `{"field":"a","keep_parent":true}`},
 		{"unwrap", `{"envelope":"connect","logical_types":"convert","on_invalid":"keep"}`},
 		{"lookup", `{"table":"t","key":"value.k","into":"a","fields":["b"]}`},
+		{"compute", `{"set":{"a":"value.b"},"remove":["c"],"key":"value.d"}`}, {"compute", `{"value":"value.a"}`},
+		{"aggregate", `{"by":"value.k","first":["a"],"last":["value"]}`}, {"aggregate", `{"top_records":1,"rank_by":"value.a"}`},
 	} {
 		whole, kept := builtin.Describe(c[0], []byte(c[1])), builtin.Describe(c[0], metadata.ShapeOf([]byte(c[1])))
 		if !reflect.DeepEqual(whole.Value, kept.Value) || !reflect.DeepEqual(whole.Row, kept.Row) {

@@ -117,3 +117,31 @@ func TestAggregateKeepsDecodedValues(t *testing.T) {
 		awaitResults(t, c, name+"-top", ` {"top":[{"id":1,"mail":"[redacted]"}]}`, ` {"top":[{"id":2,"mail":"[redacted]"}]}`)
 	}
 }
+
+// A view hides a field that producers rename, in values that a derivation has moved. The derivation is then deleted.
+func TestRedactionFollowsARenameIntoMovedValues(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{})
+	c := b.Client(t)
+	typedTopic(t, b, "users", userSchema(""))
+	renamed := sr.Schema{Schema: `{"type":"record","name":"User","fields":[{"name":"id","type":"long"},
+		{"name":"email","type":"string","aliases":["mail"]}]}`}
+	produce(t, c, "users", 0, avroUser(t, must(registryOf(t, b).CreateSchema(deadline(t), "users-value", renamed))(t).ID, 1, "a@x.org"))
+	for i, tt := range []struct{ stage, path string }{
+		{`aggregate,decode=true,config={"last":["value"]}`, "last.value.mail"},
+		{`aggregate,decode=true,config={"top_records":1,"rank_by":"value.id"}`, "top.mail"},
+		{`compute,encode=json,config={"value":{"user":"json(value)"}}`, "user.mail"},
+	} {
+		name := fmt.Sprint("moved", i)
+		topic(t, c, name, 1)
+		cliOutput(t, b, "derive", "create", name, "-t", "users", "-o", name, "-s", tt.stage)
+		awaitEnd(t, c, name, 0, 1)
+		for _, view := range []string{name + "-before", name + "-after"} {
+			cliOutput(t, b, "view", "create", view, "--topic", name, "-s", fmt.Sprintf(`redact,config={"mask":[%q]}`, tt.path))
+			wantText(t, cliOutput(t, b, "consume", view), `"email":"[redacted]"`)
+			if strings.HasSuffix(view, "before") {
+				must(0, c.DeleteDerivation(deadline(t), name))(t)
+			}
+		}
+	}
+}
