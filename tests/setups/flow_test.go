@@ -18,6 +18,7 @@ type flow struct {
 	outlets   []*outlet
 	windows   *topic  // the results of the windows; may be nil
 	totals    *totals // may be nil
+	pairs     *pairs  // may be nil
 	rounds    []flowRound
 }
 
@@ -111,6 +112,7 @@ func generateFlow(seed uint64) *setup {
 		g.addClosingRound()
 	}
 	g.addTotals()
+	g.addPairs()
 	return s
 }
 

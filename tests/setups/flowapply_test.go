@@ -57,6 +57,10 @@ func (r *flowRun) writeManifest(version int) string {
 		if s.output == r.windows {
 			entry["idle_timeout_ms"] = idleTimeoutMS
 		}
+		if r.pairs != nil && s.output == r.pairs.output {
+			delete(entry, "topic")
+			entry["inputs"] = r.pairs.inputs()
+		}
 		declare(s.place.name+"s", entry)
 	}
 	for _, o := range r.outlets {

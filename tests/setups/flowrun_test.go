@@ -82,6 +82,9 @@ func (r *flowRun) execute(timeout *time.Timer) {
 		if r.totals != nil && !r.failed() {
 			r.checkTotals(out)
 		}
+		if r.pairs != nil && !r.failed() {
+			r.checkPairs(out)
+		}
 		if i == len(r.flow.rounds)-1 && r.windows != nil && !r.failed() {
 			r.checkWindows(out)
 		}
