@@ -150,7 +150,8 @@ var layers = map[string][]string{
 	"core/broker/internal/maintenance": brokerPart("request", "catalog", "remote", "disk", "reconcile"),
 	"core/broker/internal/intake":      brokerPart("request", "catalog", "remote"),
 	"core/broker/internal/produce":     brokerPart("shape", "request", "catalog", "remote", "reconcile", "intake"),
-	"core/broker/internal/fetch":       brokerPart("shape", "request", "catalog", "remote", "reconcile"),
+	"core/broker/internal/search":      append(brokerPart(), "plugins"),
+	"core/broker/internal/fetch":       brokerPart("shape", "request", "catalog", "remote", "reconcile", "search"),
 	"core/broker/internal/tables":      brokerPart("remote", "reconcile", "fetch", "position"),
 	"core/broker/internal/admin": brokerPart(
 		"shape", "request", "catalog", "remote", "disk", "reconcile", "produce",

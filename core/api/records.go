@@ -99,6 +99,8 @@ type FetchRequest struct {
 	WaitMS     int64       `json:"wait_ms,omitempty" schema:"min=0"`   // The maximum time to wait.
 	// Always return keys and values as strings, which preserves JSON whitespace and long numbers.
 	Text bool `json:"text,omitempty"`
+	// Return only the records that match this condition of the built-in filter.
+	Where string `json:"where,omitempty"`
 }
 
 // FetchFrom asks for the records of one partition from an offset on.
@@ -130,4 +132,23 @@ type FetchedHead struct {
 	Length         int    `json:"length" schema:"min=0"` // Bytes of this partition's batches.
 	// No leader was available, so the log may extend beyond the high watermark.
 	Provisional bool `json:"provisional,omitempty"`
+	// Present if the request has a condition and the partition has no error.
+	Search *SearchProgress `json:"search,omitempty"`
+}
+
+// SearchProgress reports what one fetch with a condition has searched in one partition. The search continues at the
+// partition's next offset, even if nothing has matched.
+type SearchProgress struct {
+	From     int64 `json:"from"`     // The offset at which this fetch began.
+	End      int64 `json:"end"`      // The offset at which the search is complete: until, or else the high watermark.
+	Searched int64 `json:"searched"` // Records, including the unevaluated ones.
+	// Records that were left out because the condition could not be evaluated for them.
+	Unevaluated      int64              `json:"unevaluated"`
+	FirstUnevaluated *UnevaluatedRecord `json:"first_unevaluated,omitempty"`
+}
+
+// UnevaluatedRecord is a record for which a condition could not be evaluated.
+type UnevaluatedRecord struct {
+	Offset int64  `json:"offset"`
+	Reason string `json:"reason"`
 }

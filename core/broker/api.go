@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/cluster"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
@@ -84,6 +85,15 @@ func WithSpans(req FetchRequest) FetchRequest { return fetch.WithSpans(req, true
 
 // GroupWithSpans is WithSpans for the fetch of a group member.
 func GroupWithSpans(f GroupFetch) GroupFetch { return coordination.WithSpans(f) }
+
+// Search selects the records of a fetch by a condition.
+type Search = fetch.Search
+
+// WithSearch makes a fetch return only the records that match, after its view or stages have run.
+func WithSearch(req FetchRequest, s Search) FetchRequest { return fetch.WithSearch(req, s) }
+
+// SearchOf returns what a fetch with a search has examined in a partition. It is nil for other fetches and after an error.
+func SearchOf(p *FetchedPartition) *api.SearchProgress { return fetch.SearchOf(p) }
 
 // SpansOf returns the batches that were left in their file, or nil. They are valid until FetchResponse.Release.
 func SpansOf(p *FetchedPartition) *log.Spans { return fetch.SpansOf(p) }

@@ -173,6 +173,7 @@ type services struct {
 	transforms   *admin.Transforms
 	derivations  *admin.Derivations
 	tables       *tables.Reporter
+	rows         *tables.Rows
 	connectors   *connectors.Service
 	sinks        *sinks.Service
 	sourceCounts *sources.Counts

@@ -26,6 +26,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
+	"github.com/wasmill/wasmill/core/broker/internal/search"
 	"github.com/wasmill/wasmill/core/broker/internal/tables"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/derive"
@@ -254,6 +255,7 @@ func (a *assembly) composeCoordination() {
 	a.schemas = coordination.NewSchemas(h, &a.opts.Admission.Schemas)
 	a.schemaCache = &serde.Cache{Ask: a.schemas.Ask, Memory: &a.opts.Admission.Schemas}
 	a.loader.UseSchemas(a.schemaCache)
+	a.reader.Conditions = search.Compiler{Engine: a.engine, Schemas: a.schemaCache}
 }
 
 // fillers implements lookup.Fillers.
@@ -275,6 +277,7 @@ func (a *assembly) composeTables(shares *catalog.GuestShares) {
 	a.compaction.TombstoneAge, a.maintenance.Deadlines.HidesRows = a.lookups.TombstoneAge, a.lookups.HidesRows
 	a.stageTables = stageTables{guard: a.guard, loader: a.loader, builtins: builtins{a.guard, a.modules}}
 	a.tables = &tables.Reporter{ID: a.id, Peers: a.member.Peers, Fresh: a.fresh, Copies: a.lookups}
+	a.rows = &tables.Rows{Copies: a.lookups, Positions: positions, Describe: a.topics.Topic}
 }
 
 func (a *assembly) composeChecker(shares *catalog.GuestShares) {

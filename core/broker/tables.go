@@ -7,12 +7,15 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
+	"github.com/wasmill/wasmill/core/broker/internal/tables"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/internal/security/quota"
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
 )
 
-// Tables describes the lookup tables of a broker's cluster.
+// Tables describes the lookup tables of a broker's cluster, and reads their rows.
 type Tables struct{ Broker *Broker }
 
 // List returns the tables that stored stages use and whose topics the caller may describe, by name.
@@ -36,6 +39,28 @@ func (t Tables) Describe(ctx context.Context, name string) (*api.Table, error) {
 		b.redact.Table(ctx, table)
 	}
 	return table, err
+}
+
+// Row is the latest record of a key.
+type Row = tables.Row
+
+// Row reads a compacted topic, or a view of one, by key. It needs read on that name. The error for a key without a row is
+// UNKNOWN_ROW.
+func (t Tables) Row(ctx context.Context, name string, key []byte) (*Row, error) {
+	b := t.Broker
+	ctx, tab := b.quotas.Open(ctx)
+	defer tab.ChargeFuel()
+	if err := b.guard.AllowSource(ctx, auth.Read, name); err != nil {
+		return nil, err
+	}
+	row, err := b.rows.Read(ctx, name, key)
+	if err := b.guard.AllowSource(ctx, auth.Read, name); err != nil { // the name may be new here
+		return nil, err
+	}
+	if err == nil {
+		tab.Charge(quota.FetchedBytes, record.SizeAlone(&row.Record))
+	}
+	return row, err
 }
 
 // stageTables gives stages the table that their configuration names. It belongs to the facade, because nothing behind

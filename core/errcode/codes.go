@@ -110,6 +110,7 @@ const (
 	DirectoryCopied           Code = 1045
 	TopicRestoring            Code = 1046
 	DeploymentBlocked         Code = 1047
+	UnknownRow                Code = 1048
 )
 
 // Info is what the table says about a code.
@@ -221,7 +222,7 @@ var table = []Info{
 	{AuthenticationDisabled, "AUTHENTICATION_DISABLED", false, http.StatusConflict,
 		"Users, tokens, ACLs and quotas cannot be managed through a broker that runs without authentication."},
 	{TableUnavailable, "TABLE_UNAVAILABLE", true, http.StatusServiceUnavailable,
-		"A stage reads a lookup table that is loading, stale or over its quota on this broker. No record was dropped."},
+		"A stage or request reads a lookup table that is loading, stale or over its quota on this broker. No record was dropped."},
 	{OutboundNotAllowed, "OUTBOUND_NOT_ALLOWED", false, http.StatusForbidden,
 		"The broker may not connect to the address of a link or sink. The operator lists addresses with --allow-outbound."},
 	{ConnectorStopped, "CONNECTOR_STOPPED", true, http.StatusServiceUnavailable,
@@ -242,6 +243,7 @@ var table = []Info{
 		"The topic is being restored from a backup, and cannot be read until the restore has finished."},
 	{DeploymentBlocked, "DEPLOYMENT_BLOCKED", false, http.StatusConflict,
 		"A record would pass parts of both the old and the new flow, so nothing was switched. The response names the step."},
+	{UnknownRow, "UNKNOWN_ROW", false, http.StatusNotFound, "The table has no row with this key, or the view does not show it."},
 }
 
 // Info is the code's row of the table. A code that the table lacks, as one sent by a newer broker,

@@ -98,7 +98,7 @@ func recordRoutes(o Options, b Broker, renderer records.Renderer) []*wire.Route 
 	transactions, _ := b.(Transactions)
 	full, _ := b.(*broker.Broker)
 	producer := records.Producer{Broker: b, Transactions: transactions, Intake: broker.Intake{Broker: full}, Now: o.Now}
-	reader := &records.Reader{Broker: b, Renderer: renderer, Logger: o.Logger}
+	reader := &records.Reader{Broker: b, Renderer: renderer, Logger: o.Logger, Searches: full != nil}
 	return []*wire.Route{
 		{Method: post, Pattern: topicPath + "/records", Handle: producer.Produce, Produces: true, Query: true},
 		{Method: get, Pattern: topicPath + "/records", Handle: reader.Topic, Waits: true},
@@ -219,6 +219,7 @@ func tableRoutes(b *broker.Broker) []*wire.Route {
 		{Method: get, Pattern: "/v1/topics/{topic}/copies", Handle: admin.Flow{Broker: broker.Flow{Broker: b}}.Copies, Query: true},
 		{Method: get, Pattern: "/v1/tables", Handle: h.List},
 		{Method: get, Pattern: "/v1/tables/{topic}", Handle: h.Describe},
+		{Method: get, Pattern: "/v1/tables/{topic}/row", Handle: records.Rows{Broker: broker.Tables{Broker: b}}.Get, Waits: true},
 	})
 }
 

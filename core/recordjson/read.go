@@ -55,7 +55,7 @@ func (r *Reader) Read(body []byte) error {
 	seen := false
 	err := s.object(`an object {"records":[...]}`, func(name []byte, at int) error {
 		switch string(name) {
-		case "topic", "partition", "partitions", "high_watermark", "log_start_offset", "next_offset", "next":
+		case "topic", "partition", "partitions", "high_watermark", "log_start_offset", "next_offset", "next", "search":
 			return s.skip()
 		case "records":
 			if !seen {

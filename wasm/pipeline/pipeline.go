@@ -111,6 +111,8 @@ type Spec struct {
 	LogInputs []string
 	// NoMetrics discards the counters that the modules define.
 	NoMetrics bool
+	// NoLog discards the log lines of the modules.
+	NoLog bool
 }
 
 func (s Spec) withDefaults() Spec {
@@ -242,7 +244,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 	if stateful && in.Place != abi.PlaceDerivation {
 		return nil, ErrStatePlace
 	}
-	noLog := !abi.GrantsLog(s.Capabilities)
+	noLog := in.NoLog || !abi.GrantsLog(s.Capabilities)
 	pool, err := m.Pool(ctx, engine.PoolOptions{
 		Label: s.label(), Config: s.Config, Limits: s.Limits, Topic: in.Topic, Output: in.Output, NoLog: noLog, Trial: in.Trial,
 		NoMetrics: in.NoMetrics || !abi.GrantsMetrics(s.Capabilities),

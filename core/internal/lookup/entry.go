@@ -75,7 +75,10 @@ func (e entry) versions() iter.Seq[version] {
 }
 
 // row returns the value of the newest version, or nil if that is a tombstone or there is none.
-func (e entry) row(starts logStarts) []byte {
+func (e entry) row(starts logStarts) []byte { return e.newest(starts).value }
+
+// newest returns the zero value if there is no version.
+func (e entry) newest(starts logStarts) version {
 	var newest version
 	found := false
 	for v := range e.versions() {
@@ -83,11 +86,11 @@ func (e entry) row(starts logStarts) []byte {
 			continue
 		}
 		if found { // most keys have one version
-			return e.newestOfSeveral(starts).value
+			return e.newestOfSeveral(starts)
 		}
 		newest, found = v, true
 	}
-	return newest.value
+	return newest
 }
 
 // newestOfSeveral orders the versions of a partition by offset, and the last ones of the partitions by newerThan.

@@ -114,14 +114,15 @@ func (d *keyDecoder) decoded(ctx context.Context, t *table, r *rows, key []byte)
 	return normalKey{text: d.normalize(text, names).text}, names, nil
 }
 
-// find returns the row of a key in any spelling, or nil. get returns the entry of a normal form.
-func (d *keyDecoder) find(ctx context.Context, t *openTable, key []byte, get func(text []byte) (entry, error)) ([]byte, error) {
-	row := func(text []byte, fits func(spelling) bool) ([]byte, error) {
+// find returns the newest version of a key in any spelling, which has no value if there is no row. get returns the
+// entry of a normal form.
+func (d *keyDecoder) find(ctx context.Context, t *openTable, key []byte, get func(text []byte) (entry, error)) (version, error) {
+	row := func(text []byte, fits func(spelling) bool) (version, error) {
 		e, err := get(text)
 		if fits != nil {
 			e = d.only(e, fits)
 		}
-		return e.row(t.status.starts), err
+		return e.newest(t.status.starts), err
 	}
 	if mayBeJSON(key) {
 		names := t.status.rows.keyNames()
@@ -129,13 +130,13 @@ func (d *keyDecoder) find(ctx context.Context, t *openTable, key []byte, get fun
 		fits := func(s spelling) bool {
 			return k.member == nil || len(s.member()) == 0 || bytes.Equal(s.member(), k.member)
 		}
-		if value, err := row(k.text, fits); value != nil || err != nil || !names.renames() {
-			return value, err
+		if v, err := row(k.text, fits); v.value != nil || err != nil || !names.renames() {
+			return v, err
 		}
 		return row(d.normalize(key, nil).text, fits) // a key without a schema is stored with its own names
 	}
-	if value, err := row(withoutZeroFraction(key), nil); value != nil || err != nil {
-		return value, err
+	if v, err := row(withoutZeroFraction(key), nil); v.value != nil || err != nil {
+		return v, err
 	}
 	if number, ok := jsondoc.AppendNumber(d.text[:0], key); ok && !bytes.Equal(number, key) {
 		d.text = number
@@ -143,7 +144,7 @@ func (d *keyDecoder) find(ctx context.Context, t *openTable, key []byte, get fun
 	}
 	k, _, err := d.decoded(ctx, t.table, t.status.rows, key)
 	if k.text == nil {
-		return nil, err
+		return version{}, err
 	}
 	return row(k.text, nil)
 }

@@ -172,11 +172,11 @@ func (r *reader) Get(name string, key []byte) (value []byte, found bool, err err
 }
 
 func (r *reader) get(t *openTable, key []byte) (value []byte, found bool, err error) {
-	value, err = r.keys.find(r.ctx, t, key, func(text []byte) (entry, error) { return r.entryOf(t, text) })
+	newest, err := r.keys.find(r.ctx, t, key, func(text []byte) (entry, error) { return r.entryOf(t, text) })
 	if err != nil {
 		return nil, false, err
 	}
-	if value == nil {
+	if value = newest.value; value == nil {
 		t.misses++
 		return nil, false, nil
 	}

@@ -26,6 +26,8 @@ type FetchRequest struct {
 	followers bool // replicas here may answer that do not lead
 	identify  bool // report the topic id and leader epoch of each partition; needs agreed version 6
 	spans     bool // see WithSpans
+
+	search *Search // nil for all records
 }
 
 // FetchedPartition is one partition's part of an answer. Batches belong to the response until
@@ -46,6 +48,8 @@ type FetchedPartition struct {
 	leaderEpoch int32
 
 	spans *log.Spans // in place of Batches; only if the request has spans
+
+	search *api.SearchProgress // only if the request has a search
 }
 
 // FetchResponse answers a FetchRequest in the request's order.

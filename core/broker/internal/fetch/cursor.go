@@ -21,7 +21,7 @@ type cursor struct {
 	asked   FetchPartition
 	local   replicaSource
 	through *transform.Pipeline // a view's, or the request's own; nil for none
-	guests  *catalog.Guests     // memory for it
+	guests  *catalog.Guests     // memory for it, or for a search
 	at      int64               // scanned to: moves past records that a pipeline leaves out
 	until   time.Time           // when the current pass starts no further batch
 	err     error               // why there is nothing to read; then the fields above may be unset

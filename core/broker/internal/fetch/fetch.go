@@ -11,6 +11,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
+	"github.com/wasmill/wasmill/core/broker/internal/search"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
@@ -25,7 +26,13 @@ func (r *Reader) Fetch(ctx context.Context, req FetchRequest) (*FetchResponse, e
 		return nil, errcode.New(errcode.InvalidRequest, "fetch: the request names no partitions")
 	}
 	ctx, ph := r.Phases.Begin(ctx, request.PhaseFetch, "", request.AnyPartition)
-	resp, err := r.FetchUncounted(ctx, req)
+	var resp *FetchResponse
+	var err error
+	if req.search != nil {
+		resp, err = r.search(ctx, req)
+	} else {
+		resp, err = r.FetchUncounted(ctx, req)
+	}
 	if err == nil {
 		r.Observer.Fetched(resp)
 	}
@@ -53,6 +60,7 @@ type Reader struct {
 	Guests   *catalog.GuestShares
 	// OwnPipelines is the memory for fetches that bring a pipeline of their own.
 	OwnPipelines *catalog.Guests
+	Conditions   search.Compiler
 	Lifetime     context.Context // of the broker: waits end with it
 }
 
@@ -87,7 +95,11 @@ func (r *Reader) newLocalFetch(req FetchRequest) *localFetch {
 func (r *Reader) openCursors(ctx context.Context, req *FetchRequest, dst []cursor) []cursor {
 	dst = slices.Grow(dst, len(req.Partitions))
 	for _, fp := range req.Partitions {
-		dst = append(dst, r.openCursor(ctx, fp, req.followers))
+		c := r.openCursor(ctx, fp, req.followers)
+		if req.search != nil && c.guests == nil { // slow searches must leave memory for other fetches
+			c.guests = r.OwnPipelines
+		}
+		dst = append(dst, c)
 	}
 	return dst
 }

@@ -65,7 +65,7 @@ func (r *Reader) PlaceOf(p *FetchPartition) (*catalog.Place, error) {
 func (r *Reader) fetchAnywhere(ctx context.Context, asked FetchRequest) (*FetchResponse, error) {
 	// A copy, so that what is asked need not be on the heap where there are no other brokers.
 	req := FetchRequest{Partitions: slices.Clone(asked.Partitions), MinBytes: asked.MinBytes, Wait: asked.Wait}
-	req.identify, req.spans = asked.identify, asked.spans
+	req.identify, req.spans, req.search = asked.identify, asked.spans, asked.search
 	began := time.Now()
 	until := began.Add(req.Wait)
 	for retries := remote.LeaderBackoff(); ; {

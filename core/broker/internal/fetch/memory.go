@@ -85,7 +85,7 @@ func settle(answers *admission.Budget, share, bytes int64) (held int64) {
 // memoryFor is what a request takes its memory from: a pipeline's part when there is one among its cursors.
 func (r *Reader) memoryFor(cursors []cursor) *admission.Budget {
 	for i := range cursors {
-		if c := &cursors[i]; c.through != nil && c.err == nil {
+		if c := &cursors[i]; c.guests != nil && c.err == nil {
 			return c.guests.Answers
 		}
 	}

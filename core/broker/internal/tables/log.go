@@ -1,4 +1,5 @@
-// Package tables connects the copies of lookup tables to the partitions of the cluster, and describes them.
+// Package tables connects the copies of lookup tables to the partitions of the cluster, describes them, and reads
+// their rows for clients.
 package tables
 
 import (

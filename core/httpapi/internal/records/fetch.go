@@ -31,6 +31,7 @@ type Reader struct {
 	Broker   Source
 	Renderer Renderer
 	Logger   *slog.Logger
+	Searches bool // Broker obeys broker.WithSearch
 }
 
 // Partition reads one partition; the form of the answer follows from Accept.
@@ -58,6 +59,9 @@ func (h *Reader) Partition(c *wire.Call) error {
 		return err
 	}
 	part := broker.FetchPartition{Topic: topic, Partition: partition, Offset: at, MaxBytes: q.maxBytes, Stages: q.stages}
+	if q.follow && q.where != nil {
+		return errStreamedSearch
+	}
 	if q.follow {
 		return h.stream(c, h.newRounds(c, []readPart{{FetchPartition: part}}, &q, form), &q, form, "")
 	}
@@ -65,6 +69,9 @@ func (h *Reader) Partition(c *wire.Call) error {
 	req := broker.FetchRequest{Partitions: c.OnePartition[:], MinBytes: q.minBytes, Wait: q.wait}
 	if form == wire.MediaBatches && c.TakesSpans() {
 		req = broker.WithSpans(req)
+	}
+	if req, err = h.searchPartition(c, req, &q); err != nil {
+		return err
 	}
 	parts, err := h.fetchOne(c, req)
 	if err != nil {
@@ -151,6 +158,7 @@ func setFetchHeaders(c *wire.Call, fp *broker.FetchedPartition, next int64) {
 	c.Response.SetInt(wire.HeaderLogStart, fp.LogStartOffset)
 	c.Response.SetInt(wire.HeaderNextOffset, next)
 	setLeader(c, fp.Leader)
+	setSearchHeader(c, broker.SearchOf(fp))
 	if fp.Provisional {
 		c.HTTP.Response.Header.Set(wire.HeaderProvisional, "true")
 	}
@@ -195,6 +203,7 @@ func (h *Reader) answerRecords(c *wire.Call, fp *broker.FetchedPartition, from i
 
 // appendOffsets appends the bounds of a partition and the offset that its reader asks for next.
 func appendOffsets(dst []byte, fp *broker.FetchedPartition, next int64) []byte {
+	dst = appendSearch(dst, broker.SearchOf(fp))
 	if fp.Provisional {
 		dst = append(dst, `,"provisional":true`...)
 	}

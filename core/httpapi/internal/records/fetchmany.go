@@ -25,6 +25,7 @@ type fetchRequestBody struct {
 	MinBytes   int             `json:"min_bytes"`
 	WaitMS     int64           `json:"wait_ms"`
 	Text       bool            `json:"text"`
+	Where      *string         `json:"where"`
 }
 
 type fetchFromBody struct {
@@ -96,6 +97,9 @@ func (h *Reader) fetchRequest(c *wire.Call, in *fetchRequestBody) (broker.FetchR
 		share := max(1, min(p.MaxBytes, left))
 		left -= share
 		req.Partitions[i] = broker.FetchPartition{Topic: p.Topic, Partition: p.Partition, Offset: offset, MaxBytes: share}
+	}
+	if in.Where != nil {
+		return h.withSearch(req, broker.Search{Where: *in.Where})
 	}
 	return req, nil
 }

@@ -34,6 +34,8 @@ type fetchQuery struct {
 	text     bool
 	stages   []api.Stage
 	configs  []json.RawMessage
+	where    *string     // the condition of a search
+	until    *fetchQuery // its offset is where the search ends
 }
 
 // parseFetchQuery reads a fetch's parameters. Amounts beyond the server's limits are cut to them; a
@@ -54,6 +56,9 @@ func parseFetchQuery(args *fasthttp.Args, o *wire.Limits) (fetchQuery, error) {
 	q.maxBytes = min(q.maxBytes, o.MaxFetchBytes)
 	q.minBytes = min(q.minBytes, q.maxBytes)
 	q.wait = min(q.wait, o.MaxWait)
+	if q.until != nil && q.where == nil {
+		return q, errcode.New(errcode.InvalidRequest, "until ends a search; add where, or omit until")
+	}
 	return q, q.configure()
 }
 
@@ -82,6 +87,15 @@ func (q *fetchQuery) parameter(k, v []byte) (bit uint, err error) {
 	case "text":
 		q.text, err = wire.ParseFlag(k, v)
 		return 64, err
+	case "where":
+		q.where = new(string(v))
+		return 128, nil
+	case "until":
+		q.until = &fetchQuery{offset: -1}
+		if q.until.parseOffset(v) != nil || q.until.from != nil {
+			return 0, errcode.New(errcode.InvalidRequest, "until is %q; it must be an offset, earliest, latest or a time", wire.Clip(v))
+		}
+		return 256, nil
 	case "module":
 		if len(q.stages) == api.MaxStages {
 			return 0, errcode.New(errcode.InvalidPipeline, "the query names more than %d modules; put the pipeline into a view", api.MaxStages)
@@ -91,7 +105,8 @@ func (q *fetchQuery) parameter(k, v []byte) (bit uint, err error) {
 	case "module_config":
 		return 0, q.addConfig(v)
 	}
-	return 0, wire.UnknownParameter(k, "offset", "max_bytes", "min_bytes", "wait", "follow", "limit", "text", "module", "module_config")
+	return 0, wire.UnknownParameter(k, "offset", "max_bytes", "min_bytes", "wait", "follow", "limit", "text", "module", "module_config",
+		"where", "until")
 }
 
 func (q *fetchQuery) parseOffset(v []byte) error {

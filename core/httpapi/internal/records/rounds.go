@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 )
@@ -14,6 +15,7 @@ import (
 type readPart struct {
 	broker.FetchPartition
 	bounds broker.FetchedPartition // as of the last round, without records
+	search *api.SearchProgress     // of the last round
 
 	end     int64 // the first high watermark from a leader: a reading that does not follow ends there
 	started bool  // end is known
@@ -96,7 +98,7 @@ func (r *rounds) append(ctx context.Context, dst []byte, at int, fp *broker.Fetc
 		}
 		return dst, 0, withBounds(fp).With("partition", part.Partition)
 	}
-	part.bounds = boundsOf(fp)
+	part.bounds, part.search = boundsOf(fp), broker.SearchOf(fp)
 	if !part.started && !fp.Provisional {
 		part.started, part.end = true, fp.HighWatermark
 	}

@@ -59,6 +59,9 @@ func (h *Reader) Topic(c *wire.Call) error {
 	if q.offset >= 0 {
 		return errcode.New(errcode.InvalidRequest, "offset %d is ambiguous across partitions; include the partition, such as 0:%d", q.offset, q.offset)
 	}
+	if q.until != nil {
+		return errcode.New(errcode.InvalidRequest, "until applies to one partition; search the partitions one by one")
+	}
 	offers := topicForms
 	if q.follow {
 		offers = followForms
@@ -83,6 +86,9 @@ func (h *Reader) Topic(c *wire.Call) error {
 	}
 	if form == wire.MediaJSON {
 		return h.answerTopicJSON(c, &r, &q, topic)
+	}
+	if q.where != nil {
+		return errStreamedSearch
 	}
 	return h.stream(c, r, &q, form, topic)
 }
@@ -143,6 +149,11 @@ func (h *Reader) answerTopicJSON(c *wire.Call, r *rounds, q *fetchQuery, topic s
 	out.B = append(out.B, `,"records":[`...)
 	r.maxText = c.Limits.MaxJSONBytes
 	var err error
+	if q.where != nil {
+		if r.req, err = h.withSearch(r.req, broker.Search{Where: *q.where, Limit: q.limit}); err != nil {
+			return err
+		}
+	}
 	if out.B, _, err = r.read(c.Ctx, out.B, q.maxBytes, q.minBytes, q.wait); err != nil {
 		return err
 	}
@@ -151,7 +162,7 @@ func (h *Reader) answerTopicJSON(c *wire.Call, r *rounds, q *fetchQuery, topic s
 		p := &r.parts[i]
 		out.B = append(wire.Comma(out.B, i), `{"partition":`...)
 		out.B = strconv.AppendInt(out.B, int64(p.Partition), 10)
-		out.B = appendOffsets(out.B, &p.bounds, p.Offset)
+		out.B = appendOffsets(appendSearch(out.B, p.search), &p.bounds, p.Offset)
 		out.B = append(out.B, '}')
 	}
 	out.B = append(out.B, `],"next":`...)

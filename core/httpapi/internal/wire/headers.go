@@ -7,6 +7,7 @@ const (
 	HeaderNextOffset    = "Wasmill-Next-Offset"
 	HeaderLeader        = "Wasmill-Leader"
 	HeaderProvisional   = "Wasmill-Provisional"
+	HeaderSearch        = "Wasmill-Search"
 )
 
 // HeaderRebalance in the response to a commit tells a member that is still processing records to fetch again.

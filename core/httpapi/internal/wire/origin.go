@@ -110,7 +110,7 @@ func isForeignFetch(ctx *fasthttp.RequestCtx) bool {
 // exposedHeaders are those of answers that a page of another origin may read.
 var exposedHeaders = strings.Join([]string{
 	HeaderHighWatermark, HeaderLogStart, HeaderNextOffset, HeaderLeader, headerRequestID, headerRetryAfter,
-	fasthttp.HeaderETag, fasthttp.HeaderLocation, fasthttp.HeaderAllow, HeaderRebalance, HeaderProvisional,
+	fasthttp.HeaderETag, fasthttp.HeaderLocation, fasthttp.HeaderAllow, HeaderRebalance, HeaderProvisional, HeaderSearch,
 }, ", ")
 
 // shareAnswer lets a page of an allowed origin read the answer (CORS).
