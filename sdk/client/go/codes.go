@@ -105,4 +105,5 @@ const (
 	CodeDirectoryCopied                    = errcode.DirectoryCopied
 	CodeTopicRestoring                     = errcode.TopicRestoring
 	CodeDeploymentBlocked                  = errcode.DeploymentBlocked
+	CodeUnknownRow                         = errcode.UnknownRow
 )
