@@ -23,6 +23,10 @@ type ConsumerOptions struct {
 	MinBytes   int             // default 1
 	Wait       time.Duration   // how long a fetch waits at the end of the log; default 500 ms, negative for none
 	Stages     []AdHocStage    // a read pipeline for this consumer alone
+	Where      string          // a condition that the broker applies; see PartitionFetch
+	// OnSearch gets the progress of each fetch with Where, before its matches are handled. It is the only report of
+	// records for which the condition could not be evaluated. It may be nil.
+	OnSearch func(partition int32, next int64, progress SearchProgress)
 	// OnOutOfRange is asked when retention took the records away that come next: start and end are
 	// the offsets that exist. It returns where to go on, or an error to give up. nil gives up with
 	// the broker's error.
@@ -201,7 +205,7 @@ func (k *Consumer) round(ctx context.Context, handle func(*ConsumedRecord) error
 	switch {
 	case k.unstarted():
 		return k.pollEach(ctx, handle)
-	case len(k.o.Stages) > 0:
+	case len(k.o.Stages) > 0 || k.o.Where != "":
 		n, err := k.pollEach(ctx, handle)
 		if n > 0 || err != nil || k.o.Wait == 0 || !k.atEnd() {
 			return n, err

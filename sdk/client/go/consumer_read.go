@@ -113,7 +113,7 @@ func (k *Consumer) unstarted() bool {
 }
 
 // pollEach asks for every partition on its own, without waiting: the only way to say where to start other
-// than by an offset, and to name ad-hoc stages.
+// than by an offset, and to name ad-hoc stages or the end of a search.
 func (k *Consumer) pollEach(ctx context.Context, handle func(*ConsumedRecord) error) (int, error) {
 	var out outcome
 	for i := 0; i < len(k.parts) && !out.stopped; i += eachAtOnce {
@@ -131,6 +131,7 @@ func (k *Consumer) pollSome(ctx context.Context, parts []position, handle func(*
 		if f.Offset == "" {
 			f.Offset = strconv.FormatInt(parts[i].Next, 10)
 		}
+		f.Where, f.Until = k.o.Where, k.until(&parts[i])
 		g.Go(func() error {
 			results[i], failures[i] = k.c.FetchPartition(ctx, f)
 			return nil
@@ -147,6 +148,20 @@ func (k *Consumer) pollSome(ctx context.Context, parts []position, handle func(*
 		}
 		res.Release()
 	}
+}
+
+// until is where a search ends. The broker must resolve a time, because the consumer does not see the records that do not
+// match.
+func (k *Consumer) until(p *position) string {
+	switch {
+	case k.o.Where == "":
+		return ""
+	case p.confirmed:
+		return strconv.FormatInt(p.end, 10)
+	case k.o.End == Latest:
+		return ""
+	}
+	return k.o.End
 }
 
 // outcome is what became of the partitions of one round.
@@ -219,6 +234,9 @@ func (k *Consumer) take(p *position, f *FetchedPartition, handle func(*ConsumedR
 		return
 	}
 	k.learn(p, f)
+	if f.Search != nil {
+		k.learnSearch(p, f)
+	}
 	from := p.Next
 	if p.start != "" {
 		from = f.LogStartOffset // the first batch may begin before it
@@ -264,6 +282,17 @@ func (k *Consumer) learn(p *position, f *FetchedPartition) {
 		}
 	}
 	p.HighWatermark, p.LogStartOffset = f.HighWatermark, f.LogStartOffset
+}
+
+// learnSearch takes over the offsets to which the broker has resolved the start and the end.
+func (k *Consumer) learnSearch(p *position, f *FetchedPartition) {
+	p.Next, p.start, p.notTill = f.Search.From, "", math.MinInt64
+	if p.confirmed && !f.Provisional && f.Search.End < f.HighWatermark {
+		p.end = min(p.end, f.Search.End)
+	}
+	if k.o.OnSearch != nil {
+		k.o.OnSearch(p.Partition, f.NextOffset, *f.Search)
+	}
 }
 
 // takeBatch hands out the records of a batch from an offset on. The error is the batch's.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -32,7 +33,20 @@ type PartitionFetch struct {
 	MinBytes  int
 	Wait      time.Duration // how long to wait for MinBytes
 	Stages    []AdHocStage  // a read pipeline for this fetch alone
+	// Where is a condition of the built-in filter. The broker returns only the matching records of those that the fetch
+	// would return, and reports its progress in FetchedHead.Search.
+	Where string
+	Until string // with Where: the position before which the search ends, in the forms of Offset
 }
+
+// The types of a fetch with a condition.
+type (
+	SearchProgress    = api.SearchProgress
+	UnevaluatedRecord = api.UnevaluatedRecord
+)
+
+// errUnfiltered keeps a client from taking all records for matches.
+var errUnfiltered = errors.New("the response does not confirm that the condition was applied; upgrade the broker")
 
 // AdHocStage is a stage of a read pipeline that exists for one fetch.
 type AdHocStage struct {
@@ -46,7 +60,13 @@ func (c *Client) FetchPartition(ctx context.Context, f PartitionFetch) (*FetchRe
 	r := get("fetch "+f.Topic+"/"+p, "/v1/topics/"+seg(f.Topic)+"/partitions/"+p+"/records")
 	r.query, r.wait, r.accept, r.of = f.query(), f.Wait, typeBatches, partitionKey{f.Topic, f.Partition}
 	out := FetchedPartition{FetchedHead: api.FetchedHead{Topic: f.Topic, Partition: f.Partition}}
-	r.decode, r.verify = out.decode, out.verify
+	r.verify = out.verify
+	r.decode = func(resp *fasthttp.Response) error {
+		if f.Where != "" && (json.Unmarshal(resp.Header.Peek("Wasmill-Search"), &out.Search) != nil || out.Search == nil) {
+			return errUnfiltered
+		}
+		return out.decode(resp)
+	}
 	resp := fasthttp.AcquireResponse()
 	if err := c.do(ctx, r, resp); err != nil {
 		fasthttp.ReleaseResponse(resp)
@@ -102,8 +122,10 @@ func (f PartitionFetch) query() url.Values {
 			q.Set(name, strconv.FormatInt(n, 10))
 		}
 	}
-	if f.Offset != "" {
-		q.Set("offset", f.Offset)
+	for name, value := range map[string]string{"offset": f.Offset, "where": f.Where, "until": f.Until} {
+		if value != "" {
+			q.Set(name, value)
+		}
 	}
 	set("max_bytes", int64(f.MaxBytes))
 	set("min_bytes", int64(f.MinBytes))
@@ -126,6 +148,7 @@ type FetchRequest struct {
 	Partitions []FetchFrom
 	MinBytes   int           // answer as soon as this many bytes are there
 	Wait       time.Duration // and at the latest after this long
+	Where      string        // as in PartitionFetch
 }
 
 // FetchResult is the answer, in the request's order.
@@ -152,7 +175,7 @@ type FetchedPartition struct {
 // each one's Error. The broker that leads the first one is asked, which gets the others' records from theirs.
 func (c *Client) Fetch(ctx context.Context, f FetchRequest) (*FetchResult, error) {
 	r := post("fetch", "/v1/fetch")
-	body, err := json.Marshal(api.FetchRequest{Partitions: f.Partitions, MinBytes: f.MinBytes, WaitMS: f.Wait.Milliseconds()})
+	body, err := json.Marshal(api.FetchRequest{Partitions: f.Partitions, MinBytes: f.MinBytes, WaitMS: f.Wait.Milliseconds(), Where: f.Where})
 	if err != nil {
 		return nil, fmt.Errorf("fetch: encode: %w", err)
 	}
@@ -165,6 +188,9 @@ func (c *Client) Fetch(ctx context.Context, f FetchRequest) (*FetchResult, error
 	var parts []FetchedPartition
 	r.decode = func(resp *fasthttp.Response) (err error) {
 		parts, err = parseFetch(resp.Body(), f.Partitions)
+		if f.Where != "" && slices.ContainsFunc(parts, func(p FetchedPartition) bool { return p.Error == nil && p.Search == nil }) {
+			return errUnfiltered
+		}
 		return err
 	}
 	r.verify = func() error { return verifyAll(parts) }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"net/url"
 
 	"github.com/wasmill/wasmill/core/api"
 )
@@ -13,7 +14,7 @@ type (
 	TableUser = api.TableUser
 )
 
-// Tables describes lookup tables: the compacted topics that stored stages read by key.
+// Tables describes lookup tables: the compacted topics that stored stages read by key. It also reads rows.
 type Tables struct{ Client *Client }
 
 // Tables returns the calls that describe lookup tables.
@@ -33,4 +34,16 @@ func (t Tables) Describe(ctx context.Context, name string) (*Table, error) {
 		return nil, err
 	}
 	return out, nil
+}
+
+// Row returns the latest committed record of a key in a compacted topic, or in a view of one. If there is no row, the
+// error has CodeUnknownRow.
+func (t Tables) Row(ctx context.Context, name string, key []byte) (*ConsumedRecord, error) {
+	r := get("read a row of "+name, "/v1/tables/"+seg(name)+"/row")
+	r.query = url.Values{"key": {string(key)}, "text": {"true"}}
+	var row textRecord
+	if err := t.Client.doJSON(ctx, r, nil, &row); err != nil {
+		return nil, err
+	}
+	return new(row.consumed(name)), nil
 }

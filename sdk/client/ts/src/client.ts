@@ -7,9 +7,9 @@ import { consumeGroup, type GroupOptions } from "./group.js";
 import { produce, type Outcome } from "./produce.js";
 import { Producer, type ProducerOptions } from "./producer.js";
 import { Queue } from "./queue.js";
-import { encode, type ConsumedRecord, type Value } from "./records.js";
+import { ConsumedRecord, decode, encode, type Fetched, type Value } from "./records.js";
 import { Security } from "./security.js";
-import { statePath, type StateQuery } from "./state.js";
+import { percentEncode, statePath, type StateQuery } from "./state.js";
 import { TransactionalProducer } from "./transaction.js";
 import { baseURLs, noContent, postJSON, Transport } from "./transport.js";
 
@@ -75,6 +75,17 @@ export class Client {
   /** Describes the topics that stages use as lookup tables. */
   async tables(): Promise<api.Table[]> {
     return (await this.transport.call<api.TableList>("/v1/tables", { expect: "tables" })).tables;
+  }
+
+  /** The latest committed record of a key in a compacted topic or a view of one. It is null if there is no row. */
+  async row(table: string, key: string | Uint8Array): Promise<ConsumedRecord | null> {
+    const path = `/v1/tables/${encodeURIComponent(table)}/row?text=true&key=${percentEncode(key)}`;
+    try {
+      return new ConsumedRecord(table, decode(await this.transport.call<Fetched>(path, { expect: "offset" })));
+    } catch (e) {
+      if (e instanceof WasmillError && e.code === "UNKNOWN_ROW") return null;
+      throw e;
+    }
   }
 
   async deleteTopic(name: string): Promise<void> {

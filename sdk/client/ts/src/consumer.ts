@@ -13,6 +13,8 @@ export interface ConsumerOptions {
   wait?: number;
   /** Bytes of record batches that a request reads: 1 MiB by default. At least one batch comes however large. */
   maxBytes?: number;
+  /** The broker returns only the records that match this condition of the built-in filter. */
+  where?: string;
   /** Ends the consumer: it throws the signal's reason. */
   signal?: AbortSignal;
 }
@@ -30,12 +32,22 @@ export class Consumer implements AsyncIterable<ConsumedRecord> {
   ) {
     this.start = options.start ?? "earliest";
     const wait = options.follow ? (options.wait ?? 10_000) : 0;
-    this.reader = new TopicReader(transport, topic, wait, options.maxBytes ?? 1 << 20);
+    this.reader = new TopicReader(transport, topic, wait, options.maxBytes ?? 1 << 20, options.where);
   }
 
   /** Where to go on after the last record that was given out: `start` of a later consumer. */
   get position(): string {
     return [...this.next].map(([partition, offset]) => `${partition}:${offset}`).join(",") || this.start;
+  }
+
+  /** With `where`: the records that the broker has searched so far. */
+  get searched(): number {
+    return this.reader.searched;
+  }
+
+  /** With `where`: the records that were left out because the condition could not be evaluated for them. */
+  get unevaluated(): number {
+    return this.reader.unevaluated;
   }
 
   /** Goes on at another place. In a loop over the consumer, the next record comes from there. */

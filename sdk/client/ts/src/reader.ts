@@ -1,3 +1,4 @@
+import type { SearchProgress } from "./api.gen.js";
 import { decodeFetch, type Page, type Progress } from "./batches.js";
 import { errorOf, refusedEarly, WasmillError, type Problem } from "./errors.js";
 import { ConsumedRecord, decode, type Fetched } from "./records.js";
@@ -12,7 +13,7 @@ const sharedWait = 100; // milliseconds that each of several requests waits for 
 /** The response of GET /v1/topics/{topic}/records. */
 interface TopicRecords {
   records: Fetched[];
-  partitions: Progress[];
+  partitions: (Progress & { search?: SearchProgress })[];
 }
 
 interface Partition extends Progress {
@@ -29,6 +30,8 @@ export function nextPosition(partitions: readonly Progress[]): string {
  * use JSON, for which the broker resolves positions and decompresses.
  */
 export class TopicReader {
+  searched = 0;
+  unevaluated = 0;
   private readonly path: string;
   private id: number | undefined;
   private partitions = 0;
@@ -41,6 +44,7 @@ export class TopicReader {
     private readonly topic: string,
     private readonly wait: number,
     private readonly maxBytes: number,
+    private readonly where: string | undefined,
   ) {
     this.path = `/v1/topics/${encodeURIComponent(topic)}`;
   }
@@ -68,15 +72,25 @@ export class TopicReader {
     }
     if (!page) {
       const { partitions, records } = await this.readJSON(position, signal);
+      if (this.where !== undefined) this.countSearched(partitions);
       page = { partitions, records: records.map((r) => new ConsumedRecord(this.topic, decode(r))) };
     }
     this.last = page.partitions;
     return page;
   }
 
+  private countSearched(partitions: TopicRecords["partitions"]): void {
+    for (const { search } of partitions) {
+      if (!search) throw new WasmillError("UNSUPPORTED_VERSION", "the broker has not applied the condition; upgrade the broker");
+      this.searched += search.searched;
+      this.unevaluated += search.unevaluated;
+    }
+  }
+
   /** Whether the position follows the previous page, which covered all partitions and left records behind. */
   private hasBacklog(position: string): boolean {
     const { last } = this;
+    if (this.where !== undefined) return false;
     if (this.jsonOnly || last.length < this.partitions || last.length > maxFetchPartitions) return false;
     return last.some((p) => p.next_offset < p.high_watermark) && position === nextPosition(last);
   }
@@ -106,6 +120,7 @@ export class TopicReader {
       return this.readPartitions(position, signal);
     }
     const query = { offset: position, text: "true", wait: String(this.wait), max_bytes: String(this.maxBytes) };
+    if (this.where !== undefined) Object.assign(query, { where: this.where });
     return this.transport.call(this.path + "/records", { query, wait: this.wait, signal, expect: "next" });
   }
 
@@ -123,7 +138,7 @@ export class TopicReader {
   }
 
   private fetch(partitions: object[], wait: number, signal?: AbortSignal): Promise<Partition[]> {
-    const call = { ...postJSON({ partitions, wait_ms: wait, text: true }, "partitions"), wait, signal };
+    const call = { ...postJSON({ partitions, wait_ms: wait, text: true, where: this.where }, "partitions"), wait, signal };
     return this.transport.retrying(async () => {
       const { body } = await this.transport.once<{ partitions: Partition[] }>("/v1/fetch", call);
       for (const p of body.partitions) if (p.error) throw errorOf({ partition: p.partition, ...p.error });

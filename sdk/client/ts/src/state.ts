@@ -13,7 +13,7 @@ export interface StateQuery {
   limit?: number;
 }
 
-function percentEncode(value: string | number | Uint8Array): string {
+export function percentEncode(value: string | number | Uint8Array): string {
   if (typeof value !== "object") return encodeURIComponent(value);
   return Array.from(value, (byte) => `%${byte.toString(16).padStart(2, "0")}`).join("");
 }

@@ -17,7 +17,7 @@ from ._group import AsyncGroup
 from ._produce import Outcome, produce
 from ._producer import AsyncProducer
 from ._queue import AsyncQueue
-from ._records import Value, encode
+from ._records import Record, Value, decode, encode
 from ._security import AsyncSecurity
 from ._transaction import AsyncTransactionalProducer
 from ._transport import NO_CONTENT, Transport, segment
@@ -112,6 +112,16 @@ class AsyncClient:
         response = await self._transport.call("GET", "/v1/tables", expect="tables")
         return list(response["tables"])
 
+    async def row(self, table: str, key: str | bytes) -> Record | None:
+        """The latest committed record of a key in a compacted topic or a view of one. None if there is no row."""
+        path = f"/v1/tables/{segment(table)}/row?{urlencode({'key': key, 'text': 'true'})}"
+        try:
+            return decode(table, await self._transport.call("GET", path, expect="offset"))
+        except WasmillError as e:
+            if e.name == "UNKNOWN_ROW":
+                return None
+            raise
+
     async def state(
         self,
         derivation: str,
@@ -156,14 +166,22 @@ class AsyncClient:
         return producer
 
     def consume(
-        self, topic: str, *, start: str = "earliest", follow: bool = False, wait: float = 10, max_bytes: int = 1 << 20
+        self,
+        topic: str,
+        *,
+        start: str = "earliest",
+        follow: bool = False,
+        wait: float = 10,
+        max_bytes: int = 1 << 20,
+        where: str | None = None,
     ) -> AsyncConsumer:
         """A consumer of a topic or view.
 
         It begins at `start`: "earliest", "latest", a time in RFC 3339 form, or the `position` of an earlier consumer. With
-        `follow` it waits for what comes, `wait` seconds in each request.
+        `follow` it waits for what comes, `wait` seconds in each request. With `where`, the broker returns only the records
+        that match this condition of the built-in filter.
         """
-        return AsyncConsumer(self._transport, topic, start, follow, wait, max_bytes)
+        return AsyncConsumer(self._transport, topic, start, follow, wait, max_bytes, where)
 
     def group(
         self, group: str, topics: Sequence[str], *, start: str = "earliest", member: str = "", wait: float = 10

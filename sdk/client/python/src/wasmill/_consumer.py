@@ -19,8 +19,17 @@ class AsyncConsumer:
     nothing more is there.
     """
 
-    def __init__(self, transport: Transport, topic: str, start: str, follow: bool, wait: float, max_bytes: int):
-        self._reader = TopicReader(transport, topic, wait if follow else 0.0, max_bytes)
+    def __init__(
+        self,
+        transport: Transport,
+        topic: str,
+        start: str,
+        follow: bool,
+        wait: float,
+        max_bytes: int,
+        where: str | None = None,
+    ):
+        self._reader = TopicReader(transport, topic, wait if follow else 0.0, max_bytes, where)
         self._topic = topic
         self._follow = follow
         self._start = start
@@ -31,6 +40,16 @@ class AsyncConsumer:
         """Where to go on after the last record that was given out: `start` of a later consumer."""
         return ",".join(f"{partition}:{offset}" for partition, offset in self._next.items()) or self._start
 
+    @property
+    def searched(self) -> int:
+        """With `where`: the records that the broker has searched so far."""
+        return self._reader.searched
+
+    @property
+    def unevaluated(self) -> int:
+        """With `where`: the records that were left out because the condition could not be evaluated for them."""
+        return self._reader.unevaluated
+
     def seek(self, start: str) -> None:
         """Goes on at another place: "earliest", "latest", a time in RFC 3339 form, or a position.
 
@@ -40,8 +59,11 @@ class AsyncConsumer:
 
     async def poll(self) -> list[Record]:
         """The next records; none if none has come in time, and without `follow` none at the end."""
-        page = await self._next_page()
-        return list(self._give(page)) if page else []
+        while page := await self._next_page():
+            records = list(self._give(page))
+            if records or self._follow:  # a view or a condition can leave out a whole page
+                return records
+        return []
 
     async def __aiter__(self) -> AsyncIterator[Record]:
         while page := await self._next_page():

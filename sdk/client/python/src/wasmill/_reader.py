@@ -45,12 +45,14 @@ class TopicReader:
     the broker resolves positions, verifies and decompresses.
     """
 
-    def __init__(self, transport: Transport, topic: str, wait: float, max_bytes: int):
+    def __init__(self, transport: Transport, topic: str, wait: float, max_bytes: int, where: str | None = None):
         self._transport = transport
         self._topic = topic
         self._path = f"/v1/topics/{segment(topic)}"
         self._wait = wait
         self._max_bytes = max_bytes
+        self._where = {} if where is None else {"where": where}
+        self.searched = self.unevaluated = 0
         self._id: int | None = None
         self._partitions = 0
         self._refresh_at = 0.0
@@ -84,6 +86,7 @@ class TopicReader:
         """Whether the position follows the previous page, which covered all partitions and left records behind."""
         return (
             not self._json_only
+            and not self._where
             and self._partitions <= len(self._last) <= MAX_FETCH_PARTITIONS
             and any(p["next_offset"] < p["high_watermark"] for p in self._last)
             and position == next_position(self._last)
@@ -115,8 +118,18 @@ class TopicReader:
     async def read_json(self, position: str) -> dict[str, Any]:
         """The next records, in the format of GET /v1/topics/{topic}/records."""
         if max(self._partitions, position.count(",") + 1) > MAX_URL_PARTITIONS:
-            return await self._read_partitions(position)
-        query: dict[str, str | int] = {"offset": position, "text": "true", "max_bytes": self._max_bytes}
+            response = await self._read_partitions(position)
+        else:
+            response = await self._read_topic(position)
+        for p in response["partitions"] if self._where else ():
+            if "search" not in p:
+                raise WasmillError("UNSUPPORTED_VERSION", "the broker has not applied the condition; upgrade the broker")
+            self.searched += p["search"]["searched"]
+            self.unevaluated += p["search"]["unevaluated"]
+        return response
+
+    async def _read_topic(self, position: str) -> dict[str, Any]:
+        query: dict[str, str | int] = {"offset": position, "text": "true", "max_bytes": self._max_bytes, **self._where}
         if self._wait:
             query["wait"] = f"{round(self._wait * 1000)}ms"
         response: dict[str, Any] = await self._transport.call(
@@ -143,7 +156,7 @@ class TopicReader:
         }
 
     async def _fetch(self, wanted: list[dict[str, Any]], wait: float) -> list[dict[str, Any]]:
-        body = {"partitions": wanted, "wait_ms": round(wait * 1000), "text": True}
+        body = {"partitions": wanted, "wait_ms": round(wait * 1000), "text": True, **self._where}
         response = await self._transport.call("POST", "/v1/fetch", body, wait=wait, expect="partitions")
         partitions: list[dict[str, Any]] = response["partitions"]
         for p in partitions:

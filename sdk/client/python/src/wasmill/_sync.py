@@ -197,6 +197,10 @@ class Client:
         """Describes the topics that stages use as lookup tables."""
         return self._loop.run(self._client.tables())
 
+    def row(self, table: str, key: str | bytes) -> Record | None:
+        """The latest committed record of a key in a compacted topic or a view of one. None if there is no row."""
+        return self._loop.run(self._client.row(table, key))
+
     def state(
         self,
         derivation: str,
@@ -236,10 +240,18 @@ class Client:
         return TransactionalProducer(self._loop, producer)
 
     def consume(
-        self, topic: str, *, start: str = "earliest", follow: bool = False, wait: float = 10, max_bytes: int = 1 << 20
+        self,
+        topic: str,
+        *,
+        start: str = "earliest",
+        follow: bool = False,
+        wait: float = 10,
+        max_bytes: int = 1 << 20,
+        where: str | None = None,
     ) -> Consumer:
         """A consumer of a topic or view: see AsyncClient.consume."""
-        return Consumer(self._loop, self._client.consume(topic, start=start, follow=follow, wait=wait, max_bytes=max_bytes))
+        consumer = self._client.consume(topic, start=start, follow=follow, wait=wait, max_bytes=max_bytes, where=where)
+        return Consumer(self._loop, consumer)
 
     def group(
         self, group: str, topics: Sequence[str], *, start: str = "earliest", member: str = "", wait: float = 10
@@ -372,6 +384,16 @@ class Consumer:
     def position(self) -> str:
         """Where to go on after the last record that was given out: `start` of a later consumer."""
         return self._consumer.position
+
+    @property
+    def searched(self) -> int:
+        """With `where`: the records that the broker has searched so far."""
+        return self._consumer.searched
+
+    @property
+    def unevaluated(self) -> int:
+        """With `where`: the records that were left out because the condition could not be evaluated for them."""
+        return self._consumer.unevaluated
 
     def seek(self, start: str) -> None:
         """Goes on at another place: "earliest", "latest", a time in RFC 3339 form, or a position."""
