@@ -91,6 +91,7 @@ var routeRules = map[string][2]string{
 
 	"GET /v1/flow": {everybody}, "GET /v1/tables": {everybody}, "GET /v1/tables/x": {withRoles},
 	"GET /v1/topics/x/copies": {withRoles},
+	"GET /v1/tables/x/row":    {consumers, "?key=k"},
 
 	"GET /v1/connectors": {everybody},
 

@@ -81,7 +81,8 @@ seq 20 | sed 's/^/not JSON /' | wasmill produce orders
 examples 'pipeline delete' dead-letter 'dead-letter list' 'dead-letter replay'
 wasmill topic alter customers --config cleanup.policy=compact
 wasmill view create joined --topic orders --stage 'redact@2,tables=customers,config={"mask":["email"]}'
-examples table 'table list' 'table get'
+echo '{"name":"Ann"}' | wasmill produce customers --key 42
+examples table 'table list' 'table get' 'table row'
 wasmill view delete joined
 wasmill topic alter customers --config cleanup.policy=delete
 topics github-events

@@ -25,6 +25,7 @@ type consumeFlags struct {
 	tail     int
 	view     string
 	group    string
+	where    string
 	most     int64
 	format   string
 	untilEnd bool
@@ -44,6 +45,9 @@ interrupted. --tail starts with the newest records, in timestamp order.
 
 With --group, the command joins a consumer group, and each record goes to one member. It resumes from the
 committed offsets and runs until interrupted. --from sets the start position of a new group.
+
+With --where, the broker returns only the records that match a condition of the built-in filter. Standard
+error shows how many records were searched, and where to continue if the search stopped early.
 ` + selectionHelp + `
 
 Formats:
@@ -59,6 +63,7 @@ Formats:
   wasmill consume orders --from -1h --until -30m --format pretty
   wasmill consume orders --group billing
   wasmill consume orders --key customer-17 --json
+  wasmill consume orders --where "value.total > 100 and key startsWith 'eu-'"
   wasmill consume orders --offset 0:1200,1:37
   wasmill consume orders --format '%t/%p@%o %k: %s\n' -n 10
   wasmill consume orders --module redact@2 --module-config '{"mask":["email"]}'`,
@@ -80,6 +85,11 @@ Formats:
 			return a.consume(cmd, name, f)
 		},
 	}
+	a.registerConsume(cmd, &f)
+	return cmd
+}
+
+func (a commands) registerConsume(cmd *cobra.Command, f *consumeFlags) {
 	a.registerSelection(cmd, &f.selection)
 	fl := cmd.Flags()
 	fl.BoolVarP(&f.follow, "follow", "F", false, "wait for new records at the end of the log")
@@ -87,6 +97,7 @@ Formats:
 	fl.BoolVar(&f.untilEnd, "until-end", false, "stop at the end of the log (the default without --follow)")
 	fl.StringVar(&f.view, "view", "", "view to read; the same as naming it as the argument")
 	fl.StringVarP(&f.group, "group", "g", "", "consumer group to join")
+	fl.StringVar(&f.where, "where", "", "only records that match this condition, which the broker evaluates")
 	fl.Int64VarP(&f.most, "count", "n", 0, "stop after this many records; 0: no limit")
 	fl.StringVar(&f.format, "format", "value", "value, kv, json, pretty, raw, batches, or a template with %")
 	fl.Bool("decode", false, "print values that have a schema as JSON (the default except for json, raw and batches)")
@@ -94,7 +105,6 @@ Formats:
 	completion.Values(cmd, "format", formats...)
 	completion.Flag(cmd, "view", a.Names(completion.Views))
 	completion.Flag(cmd, "group", a.Names(completion.Groups))
-	return cmd
 }
 
 // consume checks the flags and reads until one of the ends.
@@ -107,6 +117,8 @@ func (a commands) consume(cmd *cobra.Command, name string, f consumeFlags) error
 		return exit.Usagef(cmd, "--tail cannot be combined with --from, --offset or --until")
 	case f.tail < 0 || f.most < 0:
 		return exit.Usagef(cmd, "--tail and --count must not be negative")
+	case changed("where") && f.where == "":
+		return exit.Usagef(cmd, "--where needs a condition, such as 'value.id == 7'")
 	}
 	o, err := f.options(cmd, name)
 	if err != nil {
@@ -118,11 +130,15 @@ func (a commands) consume(cmd *cobra.Command, name string, f consumeFlags) error
 		return exit.Usagef(cmd, "%w", err)
 	}
 	o.OnRetry = a.Retrying
-	return a.WithClient(func(c *client.Client) error {
-		// Where progress shares the terminal with the records, it would only be in the way.
-		bar := a.startProgress(f.progress || env.IsTerminal(a.Err) && !env.IsTerminal(a.Out), -1)
-		defer bar.finish()
-		r := readout{Env: a.Env, name: name, flags: f, out: out, write: write, bar: bar}
+	return a.WithClient(func(c *client.Client) (err error) {
+		r := readout{Env: a.Env, name: name, flags: f, out: out, write: write}
+		if f.where != "" {
+			r.search = newSearch(a.Env, f, &o)
+		} else { // where progress shares the terminal with the records, it would only be in the way
+			r.bar = a.startProgress(f.progress || env.IsTerminal(a.Err) && !env.IsTerminal(a.Out), -1)
+			defer r.bar.finish()
+		}
+		defer func() { r.search.report(r.consumer, err) }()
 		if changed("tail") {
 			last := topicread.Tail{Count: f.tail, Follow: f.follow, Wants: f.wants}
 			newest, ends, err := topicread.Newest(cmd.Context(), c, o, last)
@@ -141,7 +157,7 @@ func (a commands) consume(cmd *cobra.Command, name string, f consumeFlags) error
 		if r.consumer, err = topicread.NewConsumer(cmd.Context(), c, o); err != nil {
 			return err
 		}
-		err := r.run(cmd.Context())
+		err = r.run(cmd.Context())
 		return errors.Join(err, write.close(), out.Flush())
 	})
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // notInGroups are the flags that say what to read: in a group, that is the group's to say.
-var notInGroups = []string{"until", "until-end", "tail", "offset", "partition", "key", "module", "module-config"}
+var notInGroups = []string{"until", "until-end", "tail", "offset", "partition", "key", "module", "module-config", "where"}
 
 // consumeGroup reads as a member of a consumer group, until it is interrupted or has written enough.
 func (a commands) consumeGroup(cmd *cobra.Command, topic string, f consumeFlags) error {

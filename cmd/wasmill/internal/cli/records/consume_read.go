@@ -26,6 +26,7 @@ type readout struct {
 	out      *bufio.Writer
 	write    recordWriter // to out
 	bar      *progress
+	search   *search // nil without --where
 	records  int64   // written
 	failed   []error // of partitions that are not read any more
 }
@@ -51,6 +52,8 @@ func (r *readout) read(ctx context.Context) error {
 		switch {
 		case errors.Is(err, errEnough), errors.Is(err, io.EOF):
 			return errors.Join(r.failed...)
+		case errors.As(err, &partition) && r.search != nil && client.IsCode(err, errcode.InvalidRequest):
+			return partition.Err // every partition refuses the condition
 		case errors.As(err, &partition):
 			r.failed = append(r.failed, readHint(err))
 		case err != nil && ctx.Err() != nil && r.flags.follow && !isGone(err):
@@ -58,10 +61,11 @@ func (r *readout) read(ctx context.Context) error {
 		case err != nil:
 			return errors.Join(append(r.failed, err)...)
 		}
-		if r.flags.follow {
+		if r.flags.follow || r.search != nil {
 			if err := errors.Join(r.write.flush(), r.out.Flush()); err != nil {
 				return err
 			}
+			r.search.show()
 		}
 	}
 }
@@ -133,9 +137,11 @@ func (r *readout) record(rec *client.ConsumedRecord) error {
 	if !r.flags.wants(rec) {
 		return nil
 	}
+	r.search.hide()
 	if err := r.write.record(rec); err != nil {
 		return err
 	}
+	r.search.printed(rec)
 	r.records++
 	r.bar.add(1, int64(len(rec.Key)+len(rec.Value)))
 	if r.flags.most > 0 && r.records >= r.flags.most {

@@ -1,4 +1,4 @@
-// Package tables implements the commands that show lookup tables.
+// Package tables implements the commands that show lookup tables and their rows.
 package tables
 
 import (
@@ -24,12 +24,12 @@ func Commands(e *env.Env) []*cobra.Command {
 	a := commands{e}
 	cmd := cmdline.AsGroup(&cobra.Command{
 		Use:   "table",
-		Short: "List and show lookup tables",
+		Short: "List and show lookup tables, and read their rows",
 		Long: `List and show lookup tables. A table is a compacted topic that a stage reads by key, such as the
 built-in lookup. Each broker keeps a copy of it.`,
 		Example: "  wasmill table list",
 	})
-	cmd.AddCommand(a.listCommand(), a.getCommand())
+	cmd.AddCommand(a.listCommand(), a.getCommand(), a.rowCommand())
 	return []*cobra.Command{cmd}
 }
 
