@@ -104,6 +104,7 @@ export function RecordBrowser({ source, origin, partitions, children, listAction
   const [time, setTime] = params.time;
   const format = Object.hasOwn(formats, params.format[0]) ? (params.format[0] as Format) : "auto";
   const selection = choice instanceof Error ? undefined : { ...source, origin, ...choice };
+  if (selection && source.deadLetters) selection.where = undefined;
   return (
     <>
       <div className="row bottom records-controls">
@@ -139,6 +140,13 @@ export function RecordBrowser({ source, origin, partitions, children, listAction
             <input type="search" placeholder="Text in keys, values or headers" {...bind(params.filter)} />
           </Field>
         </div>
+        {!source.deadLetters && (
+          <div className="grow">
+            <Field label="Condition">
+              <input type="search" spellCheck={false} placeholder="value.total > 100" {...bind(params.where)} />
+            </Field>
+          </div>
+        )}
         <Field label="Show as">
           <select {...bind(params.format)}>{options(formats)}</select>
         </Field>

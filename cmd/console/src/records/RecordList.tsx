@@ -5,6 +5,7 @@ import { Badge, Button, Empty, ErrorNotice, ErrorState, Loading, Notice, Table, 
 import { formatCompact, formatInt, plural, useSearchParam } from "../ui";
 import { initialProgress, Reader, type Progress, type Selection } from "./reader";
 import type { Row } from "./row";
+import { SearchStatus } from "./SearchStatus";
 
 interface Props {
   /** Fixed for the lifetime of the component. */
@@ -49,8 +50,8 @@ function emptyText(selection: Selection, progress: Progress): string {
   return `Only ${topic} itself was searched. For dead letters that came from it, open the dead-letter topic. ${text}`;
 }
 
-function describeSearch({ start, filter, deadLetters }: Selection, { read }: Progress): string {
-  if (start === "live" && (filter || (deadLetters && read > 0))) {
+function describeSearch({ start, filter, where, deadLetters }: Selection, { read }: Progress): string {
+  if (start === "live" && (filter || where || (deadLetters && read > 0))) {
     return "A live tail searches only recent and new records. Start from the beginning to search all of them.";
   }
   if (start === "live") return "New records appear here as they are written.";
@@ -74,7 +75,8 @@ export function RecordList({ selection, label, columns, actions }: Props) {
       <StateBadge progress={progress} live={live} paused={paused} />
       <span className="muted grow">
         Showing {matched > rows.length && "the last "}
-        {formatInt(rows.length)} of {plural(read, "record")} read, {live ? "newest" : "oldest"} first
+        {formatInt(rows.length)} of {plural(read, "record")} {selection.where ? "searched" : "read"},{" "}
+        {live ? "newest" : "oldest"} first
       </span>
       {actions?.(rows)}
       {running ? (
@@ -112,6 +114,7 @@ export function RecordList({ selection, label, columns, actions }: Props) {
           {plural(progress.undecoded, "value")} with a schema id could not be decoded for the filter.
         </Notice>
       )}
+      {selection.where && <SearchStatus progress={progress} live={live} />}
       {progress.deleted && <Notice tone="warning">Some of the requested records have been deleted.</Notice>}
       <Table
         label={label}
@@ -124,7 +127,7 @@ export function RecordList({ selection, label, columns, actions }: Props) {
           running && !live && !paused ? (
             <Loading label="Searching…" />
           ) : (
-            <Empty title={`No ${selection.filter ? "matching " : ""}${label.toLowerCase()}`}>
+            <Empty title={`No ${selection.filter || selection.where ? "matching " : ""}${label.toLowerCase()}`}>
               {emptyText(selection, progress)}
             </Empty>
           )

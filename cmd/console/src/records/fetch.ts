@@ -10,6 +10,7 @@ import {
   type DecodedValue,
   type FetchedRecord as ServedRecord,
   type Int,
+  type SearchProgress,
 } from "../api";
 import { fromText, payloadOf, schemaID, toBase64, type KeyValue, type Payload } from "./payload";
 
@@ -30,24 +31,35 @@ interface PageQuery {
   /** An offset or a time in RFC 3339 form. */
   offset: Int | string;
   limit: number;
+  /** A condition that the broker applies to records. */
+  where?: string;
   signal: AbortSignal;
 }
 
+interface Page {
+  records?: FetchedRecord[];
+  dead_letters?: FetchedRecord[];
+  next_offset: Int;
+  search?: SearchProgress;
+}
+
 const fetchBytes = 256 << 10;
+const searchBytes = 2 << 20;
 const requestTimeout = 30_000;
 
 export function withTimeout(signal: AbortSignal): AbortSignal {
   return AbortSignal.any([signal, AbortSignal.timeout(requestTimeout)]);
 }
 
-export async function fetchPage({ topic, deadLetters }: Source, { partition, offset, limit, signal }: PageQuery) {
+export async function fetchPage({ topic, deadLetters }: Source, { partition, signal, ...wanted }: PageQuery) {
   const url = path`/v1/topics/${topic}/partitions/${partition}/${deadLetters ? "dead-letters" : "records"}`;
-  const query = deadLetters ? { offset, limit } : { offset, limit, text: true, max_bytes: fetchBytes };
+  const query = deadLetters ? wanted : { ...wanted, text: true, max_bytes: wanted.where ? searchBytes : fetchBytes };
   const text = await requestText(url, { query, signal: withTimeout(signal), headers: { Accept: "application/json" } });
   // Record contents are strings here, in which quotes are escaped. Digits in them do not need the slower exact parser.
   const parse = /[a-z]":-?\d{16}/.test(text) ? parseJSON : JSON.parse;
-  const page = parse(text) as { records?: FetchedRecord[]; dead_letters?: FetchedRecord[]; next_offset: Int };
-  return { records: page.records ?? page.dead_letters ?? [], next: BigInt(page.next_offset) };
+  const page = parse(text) as Page;
+  if (wanted.where && !page.search) throw new Error("The broker has not applied the condition. Upgrade the broker.");
+  return { records: page.records ?? page.dead_letters ?? [], next: BigInt(page.next_offset), search: page.search };
 }
 
 // These keep a request of POST /v1/decode below its limits.

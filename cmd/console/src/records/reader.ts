@@ -1,5 +1,5 @@
 // Reads the partitions of a topic into a bounded list of rows: live from the end, or in pages from a position.
-import { path, request, WasmillError, type PartitionState, type Topic } from "../api";
+import { path, request, WasmillError, type PartitionState, type SearchProgress, type Topic } from "../api";
 import { decodeSchemas, fetchPage, withTimeout, type FetchedRecord, type Source } from "./fetch";
 import { matcher, rowOf, type Row } from "./row";
 
@@ -15,6 +15,8 @@ export interface Selection extends Source {
   /** "live", "earliest", an offset, or a time in RFC 3339 form. */
   start: string | bigint;
   filter: string;
+  /** A condition that the broker applies before the filter. */
+  where?: string;
   /** Selects only the dead letters of this topic. */
   origin?: string;
 }
@@ -32,9 +34,21 @@ export interface Progress {
   samplingRate?: number;
   /** Values with a schema id that the filter could search only as bytes. */
   undecoded: number;
+  /** Records for which the broker could not evaluate the condition, and a description of the first. */
+  unevaluated: number;
+  firstUnevaluated?: string;
+  /** How far each partition has been read. */
+  positions: Position[];
   /** Records were deleted before they were read. */
   deleted: boolean;
   error?: unknown;
+}
+
+export interface Position {
+  partition: number;
+  first: bigint;
+  next: bigint;
+  end: bigint;
 }
 
 export const initialProgress: Progress = {
@@ -44,6 +58,8 @@ export const initialProgress: Progress = {
   matched: 0,
   skipped: 0n,
   undecoded: 0,
+  unevaluated: 0,
+  positions: [],
   deleted: false,
 };
 
@@ -51,6 +67,8 @@ interface Cursor {
   partition: number;
   /** A time until the first fetch resolves it. */
   next: bigint | string;
+  /** Where a search began. */
+  first?: bigint;
   end: bigint;
 }
 
@@ -91,7 +109,7 @@ export class Reader {
       await this.round(signal).catch((cause: unknown) => (error = cause));
       if (signal.aborted) return;
       const state = this.stateAfter(error);
-      this.progress = { ...this.progress, state, error };
+      this.progress = { ...this.progress, state, error, positions: this.positions() };
       this.publish(this.progress);
       if (state !== "starting" && state !== "reading") return;
       if (error || this.live) {
@@ -107,6 +125,12 @@ export class Reader {
     this.wanted = this.progress.matched + pageRows;
     this.progress = { ...this.progress, state: "reading", error: undefined };
     this.publish(this.progress);
+  }
+
+  private positions(): Position[] {
+    return [...this.cursors.values()].flatMap(({ partition, first, next, end }) =>
+      typeof next === "string" ? [] : { partition, first: first ?? next, next, end },
+    );
   }
 
   private stateAfter(error: unknown): Progress["state"] {
@@ -136,7 +160,7 @@ export class Reader {
   }
 
   private updateCursors(topic: Topic): WasmillError[] {
-    const { partition, start, filter } = this.selection;
+    const { partition, start, filter, where } = this.selection;
     const states = (topic.partition_state ?? []).filter((p) => partition === undefined || p.partition === partition);
     if (states.length === 0) throw new Error(`${topic.name} has no partition ${partition}.`);
     if (this.topicID !== undefined && this.topicID !== topic.id) {
@@ -144,7 +168,7 @@ export class Reader {
       this.progress = initialProgress;
     }
     this.topicID = topic.id;
-    const recent = BigInt(Math.ceil((filter ? roundOffsets / 2 : pageRows) / states.length));
+    const recent = BigInt(Math.ceil((filter || where ? roundOffsets / 2 : pageRows) / states.length));
     for (const state of states.filter((state) => !checkReadable(state))) {
       const [first, end] = [BigInt(state.log_start_offset), BigInt(state.high_watermark)];
       const newest = end - recent > first ? end - recent : first;
@@ -175,9 +199,10 @@ export class Reader {
 
   /** Appends up to `share` matching records to rows. */
   private async readPartition(cursor: Cursor, share: number, rows: Row[], signal: AbortSignal): Promise<void> {
-    const { filter, deadLetters } = this.selection;
+    const { filter, deadLetters, where } = this.selection;
     const limit = filter || deadLetters ? roundOffsets : Math.min(share, roundOffsets);
-    const page = await fetchPage(this.selection, { partition: cursor.partition, offset: cursor.next, limit, signal });
+    const { partition, next: offset } = cursor;
+    const page = await fetchPage(this.selection, { partition, offset, limit, where, signal });
     await decodeSchemas(page.records, signal);
     signal.throwIfAborted();
     if (page.next === cursor.next) cursor.end = page.next; // an open transaction holds back the rest
@@ -185,17 +210,32 @@ export class Reader {
     let { read, undecoded } = this.progress;
     let taken = 0;
     for (const record of page.records) {
-      if (taken === share) {
+      // The broker's counts cover the whole page of a search.
+      if (taken === share && !page.search) {
         cursor.next = BigInt(record.offset);
         break;
       }
-      read++;
+      if (!page.search) read++;
       if (record.decoded?.value?.error) undecoded++;
       if (!this.matches(record)) continue;
       taken++;
       rows.push(rowOf(record));
     }
     this.progress = { ...this.progress, read, undecoded };
+    if (page.search) this.countSearched(cursor, page.search);
+  }
+
+  private countSearched(cursor: Cursor, search: SearchProgress): void {
+    const { from, searched, unevaluated, first_unevaluated: first } = search;
+    cursor.first ??= BigInt(from);
+    this.progress = {
+      ...this.progress,
+      read: this.progress.read + Number(searched),
+      unevaluated: this.progress.unevaluated + Number(unevaluated),
+      firstUnevaluated:
+        this.progress.firstUnevaluated ??
+        (first && `partition ${cursor.partition}, offset ${first.offset}: ${first.reason}`),
+    };
   }
 
   private add(added: Row[]): void {

@@ -8,7 +8,7 @@ export const starts = { live: "Live tail", earliest: "Beginning", offset: "Offse
 const maxOffset = 2n ** 63n - 1n;
 const typingPause = 300;
 
-export type Choice = Pick<Selection, "start" | "partition" | "filter">;
+export type Choice = Pick<Selection, "start" | "partition" | "filter" | "where">;
 
 function parseStart(from: string, offset: string, time: string): Selection["start"] | Error {
   if (from === "live" || from === "earliest") return from;
@@ -36,13 +36,16 @@ export function useSelection() {
     time: useSearchParam("time"),
     partition: useSearchParam("partition"),
     filter: useSearchParam("q"),
+    where: useSearchParam("where"),
     format: useSearchParam("format", "auto"),
   };
   const filter = useDebounced(params.filter[0]);
+  const where = useDebounced(params.where[0]).trim() || undefined;
   const start = parseStart(params.from[0], params.offset[0].trim(), params.time[0]);
   const [partition] = params.partition;
   let choice: Choice | Error = new Error("Select a partition.");
   if (start instanceof Error) choice = start;
-  else if (/^\d*$/.test(partition)) choice = { start, filter, partition: partition ? Number(partition) : undefined };
+  else if (/^\d*$/.test(partition))
+    choice = { start, filter, where, partition: partition ? Number(partition) : undefined };
   return { params, choice };
 }
