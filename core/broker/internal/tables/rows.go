@@ -11,6 +11,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/position"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/lookup"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
@@ -125,7 +126,7 @@ func (r *Rows) checkKeys(ctx context.Context, image *metadata.Image, view *metad
 		if err != nil {
 			return errcode.New(errcode.ModuleUnavailable, "view %q: %w", view.Name, err)
 		}
-		if plugin != "" && shuffle.MayChangeKeys(shuffle.Stage{Plugin: plugin, Config: s.Config}) {
+		if plugin != "" && (shuffle.Stage{Plugin: plugin, Config: s.Config}).MayChangeKeys() || builtin.Describe(plugin, s.Config).SetsKeys {
 			return errcode.New(errcode.InvalidRequest, "view %q changes keys, so its rows cannot be read by key; "+
 				"search the view, or derive a compacted topic with its stages", view.Name)
 		}

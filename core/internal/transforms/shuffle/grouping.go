@@ -35,6 +35,9 @@ func (s Stage) setting(name string) any {
 	return settings[name]
 }
 
+// MayChangeKeys reports whether the stage can give a record another key.
+func (s Stage) MayChangeKeys() bool { return !s.keepsKeys() }
+
 func (s Stage) keepsKeys() bool {
 	if s.KeepsKeys {
 		return true
