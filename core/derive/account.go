@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -41,7 +40,7 @@ func (b *balance) open(d *metadata.Derivation) bool {
 type book struct {
 	known atomic.Bool // a task has resumed since this broker last ceased to lead the partition
 	// join is stored in the state, and not with the account. It is nil unless the task joins.
-	join atomic.Pointer[api.JoinCounts]
+	join atomic.Pointer[account.JoinCounts]
 
 	mu      sync.Mutex // guards the fields below
 	current balance

@@ -1,7 +1,6 @@
 package derive
 
 import (
-	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -48,12 +47,12 @@ func (s *stretch) positionOf(source int, offset int64) account.Position {
 }
 
 // joinCounts returns the counters in the state of a tail that joins, and nil for any other task.
-func joinCounts(t *task) *api.JoinCounts {
+func joinCounts(t *task) *account.JoinCounts {
 	if t.table == nil || !t.meta.IsTail() || !t.pipeline.Partitioning().Joins {
 		return nil
 	}
 	counters := &t.stages()[0].Counters
-	return &api.JoinCounts{
+	return &account.JoinCounts{
 		Matched: counters.Total(builtin.JoinMatched), Unmatched: counters.Total(builtin.JoinUnmatched), Late: counters.Total(builtin.JoinLate),
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/internal/transforms/answers"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -69,7 +68,7 @@ func (t *task) pauseFor(ctx context.Context, err error) bool {
 	paused, _ := errors.AsType[*pausedError](err)
 	place := fmt.Sprintf("partition %d", t.number)
 	if paused != nil {
-		place = api.PartitionName(paused.origin.Topic, paused.origin.Partition)
+		place = paused.origin.PartitionName()
 	}
 	text := fmt.Sprintf("paused: %s: %v", place, err)
 	if paused != nil && paused.version != 0 {

@@ -25,12 +25,12 @@ func checkFlows(t *testing.T, c *client.Client) {
 // checkJoin continues joinedStreams of make/flows.go.
 func checkJoin(t *testing.T, c *client.Client) {
 	ctx := deadline(t)
-	res, err := c.ProduceRecords(ctx, "receipts", []client.JSONRecord{client.NewJSONRecord(nil, []byte(`{"purchase":2}`))})
+	res, err := c.ProduceRecords(ctx, "charges", []client.JSONRecord{client.NewJSONRecord(nil, []byte(`{"purchase":2}`))})
 	succeed(t, err)
 	succeed(t, res.Err())
 	_, err = CaughtUp(ctx, c)
 	succeed(t, err)
-	expectValues(t, c, "paid", `{"purchases":{"id":1},"receipts":{"purchase":1}}`, `{"purchases":{"id":2},"receipts":{"purchase":2}}`)
+	expectValues(t, c, "paid", `{"purchases":{"id":1},"charges":{"purchase":1}}`, `{"purchases":{"id":2},"charges":{"purchase":2}}`)
 	d, err := c.Derivation(ctx, "match")
 	succeed(t, err)
 	if j := d.Account.Join; j == nil || *j != (client.JoinCounts{Matched: 4}) {

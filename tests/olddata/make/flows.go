@@ -56,10 +56,10 @@ func skippedRecord(ctx context.Context, c *client.Client) error {
 // joinedStreams stores a join with one pair, and one order that waits for its payment.
 func joinedStreams(ctx context.Context, c *client.Client) error {
 	spec := client.DerivationSpec{
-		Inputs: []client.DerivationInput{{Topic: "purchases", Key: "value.id"}, {Topic: "receipts", Key: "value.purchase"}},
+		Inputs: []client.DerivationInput{{Topic: "purchases", Key: "value.id"}, {Topic: "charges", Key: "value.purchase"}},
 		Output: "paid", IdleTimeoutMS: client.IdleTimeoutOff,
 		Stages: []client.Stage{{Module: "join", Config: json.RawMessage(`{"within":"36500d"}`)}},
 	}
-	return errors.Join(createTopic(ctx, c, "purchases", `{"id":1}`, `{"id":2}`), createTopic(ctx, c, "receipts", `{"purchase":1}`),
+	return errors.Join(createTopic(ctx, c, "purchases", `{"id":1}`, `{"id":2}`), createTopic(ctx, c, "charges", `{"purchase":1}`),
 		createTopic(ctx, c, "paid"), errorOf(c.PutDerivation(ctx, "match", spec)))
 }

@@ -25,6 +25,12 @@ type Part struct {
 // Position names a record of a derivation's source.
 type Position api.RecordPosition
 
+// PartitionName names the record's partition in messages.
+func (p Position) PartitionName() string { return api.PartitionName(p.Topic, p.Partition) }
+
+// JoinCounts is the part of an account that a join keeps in its state.
+type JoinCounts = api.JoinCounts
+
 // Part returns the tally as a part. current says that its last discarded record is not acknowledged.
 func (t Tally) Part(current bool, now time.Time) Part {
 	return Part{Account: t.Account(), Problem: t.isProblem(current, now)}
