@@ -115,6 +115,11 @@ func TestAggregateRejectsTheTieThatDoesNotFit(t *testing.T) {
 		large, large, large+" > rejected 5", `2 a {"p":2}`, `10 a {"p":0} > a {"start":0,"end":10,"top":[{"p":2}]}`)
 }
 
+func TestAggregateTakesAnArrayWholeIfAPathLeadsIntoIt(t *testing.T) {
+	newPartition(t, "aggregate").play(`{"distinct":["a","a.q"],"last":["a"]}`,
+		`1 k {"a":[{"q":1},{"q":2}]} > k {"count":1,"distinct":{"a":1,"a.q":2},"last":{"a":[{"q":1},{"q":2}]}}`)
+}
+
 func TestAggregateTakesTheLongestGroups(t *testing.T) {
 	e := purchase{group: strings.Repeat("g", 3840), at: -1 << 62}
 	ranked := computing{topGroups: 1, stats: true, distinct: true, ofAmount: true}

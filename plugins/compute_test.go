@@ -64,6 +64,8 @@ func TestComputeSetsKeysHeadersAndTimestamps(t *testing.T) {
 		`{"timestamp":"value.none"}`:                                 "rejected 3: timestamp: the result is null, or a field is missing",
 		`{"timestamp":"value.secret"}`:                               "rejected 2: timestamp: " + notATime,
 		`{"timestamp":"value.secret","on_invalid":"drop"}`:           "dropped",
+		`{"timestamp":1007,"max_ahead":"1s"}`:                        "old=V @1007 a:1 b:2 a:",
+		`{"timestamp":1008,"max_ahead":"1s"}`:                        `rejected 2: timestamp: the time is more than "max_ahead" after the record's timestamp`,
 		`{"timestamp":-1}`:                                           "rejected 2: timestamp: the time is before 1970",
 	} {
 		got := computed(t, config, record.Record{Key: []byte("old"), Value: []byte(value), Timestamp: 7, Headers: headers})
@@ -128,5 +130,6 @@ func TestComputeRefuses(t *testing.T) {
 		`{"remove":["user.password"]}`: "not paths", `{"set":{"a.b":1}}`: "not paths", `{"set":{"a":{}}}`: `"set.a" must be an expression`,
 		`{"key":[]}`: "at least one", `{"key":"key","on_invalid":"keep"}`: `it can be "reject", "drop"`, `{"headers":{"h":"x"}}`: `"headers.h": x at`,
 		`{"key":"key","tombstones":"x"}`: `it can be "rekey"`, `{"key":"key","fields":[]}`: "is not known",
+		`{"key":null}`: "cannot be null", `{"value":null}`: "cannot be null", `{"key":"key","max_ahead":"1h"}`: `needs "timestamp"`,
 	})
 }

@@ -65,7 +65,8 @@ func TestTextFunctions(t *testing.T) {
 		`lower(value.o)`: "an object or array is not text; convert it with string()", `json(' [1] ')`: "[1]", `json('null')`: "null",
 		`json('7') + 1`: "8", `json(key)`: "the argument of json is not valid JSON", `json('')`: "the argument of json is not valid JSON",
 		`extract(key, '\d+')`: `"17"`, `extract(key, '(\w+)-(\d+)')`: `"eu"`, `extract(key, '(\w+)-(\d+)', 2)`: `"17"`,
-		`extract(key, 'x')`: "null", `extract(key, '(x)?e')`: "null", `replaceRegex(key, '(\w+)-(\d+)', '$2$$$1x')`: `"17$eux"`,
+		`extract(key, 'ex+*u')`: `"eu"`,
+		`extract(key, 'x')`:     "null", `extract(key, '(x)?e')`: "null", `replaceRegex(key, '(\w+)-(\d+)', '$2$$$1x')`: `"17$eux"`,
 	})
 	if got := evaluate(t, `concat(key, 'a')`, record.Record{Key: []byte{0xff}, Value: []byte("{")}); got != "a text is not UTF-8" {
 		t.Errorf("a binary key becomes %q", got)

@@ -1,7 +1,6 @@
 package derive
 
 import (
-	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -51,8 +50,5 @@ func joinCounts(t *task) *account.JoinCounts {
 	if t.table == nil || !t.meta.IsTail() || !t.pipeline.Partitioning().Joins {
 		return nil
 	}
-	counters := &t.stages()[0].Counters
-	return &account.JoinCounts{
-		Matched: counters.Total(builtin.JoinMatched), Unmatched: counters.Total(builtin.JoinUnmatched), Late: counters.Total(builtin.JoinLate),
-	}
+	return account.JoinCountsOf(t.stages()[0].Counters.Total)
 }

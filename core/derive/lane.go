@@ -129,12 +129,14 @@ func (t *task) withLane(position partition.Position) []partition.Position {
 
 // observe adds the source records from index first up to end, and their outputs, to the stretch's lane.
 func (s *stretch) observe(result *pipeline.Result, first, end int) {
-	if first < end && !s.ticks() {
-		s.reaches.lastRecord = time.Now()
-	}
 	times := streamtime.Times{Lane: s.reaches.Lane, Bounded: s.through.Partitioning().Joins}
 	times.Shifted = times.Shifted || s.through.SetsTimestamps()
 	times.Observe(s.source, result, first, end, s.ticks())
+	// The time of a record is unknown if a stage drops it and timestamps are set. Such records would hold the watermark for ever.
+	timeless := s.through.SetsTimestamps() && s.table == nil && !times.HasOutput
+	if first < end && !s.ticks() && !timeless {
+		s.reaches.lastRecord = time.Now()
+	}
 	s.reaches.Lane = times.Lane
 	s.reaches.Shifted = s.reaches.Shifted && !s.through.Partitioning().Forwards
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/schema/builtin"
+	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/pipeline"
@@ -17,8 +18,8 @@ import (
 // joinPlugin is the built-in plugin that pairs the records of a derivation's two inputs.
 const joinPlugin = "join"
 
-// joinTimerBytes leaves room in a run for the copies of a join's results: its own encoding makes one, and so does each later stage.
-const joinTimerBytes = 4 << 20
+// copiedTimerBytes leaves room in a run for the copies of a stage's results: its own encoding makes one, and so does each later stage.
+const copiedTimerBytes = 4 << 20
 
 // joinAt returns the index of the stage that joins, or -1.
 func (all steps) joinAt() int {
@@ -95,8 +96,8 @@ func configureJoin(spec Spec, s *pipeline.StageSpec) error {
 	}
 	settings["inputs"], _ = json.Marshal(inputs) // only strings
 	s.Config, _ = json.Marshal(settings)         // it was valid JSON
-	s.PlainKeys, s.TimerBytes = true, joinTimerBytes
-	s.Counters, s.PauseCode = []string{builtin.JoinMatched, builtin.JoinUnmatched, builtin.JoinLate}, builtin.JoinHotKey
+	s.PlainKeys, s.TimerBytes = true, copiedTimerBytes
+	s.Counters, s.PauseCode = account.JoinCounters, builtin.JoinHotKey
 	return nil
 }
 

@@ -263,6 +263,8 @@ func (l *Loader) compileStages(
 			if err := configureJoin(spec, &stages[i]); err != nil {
 				return nil, nil, err
 			}
+		} else if all[i].plugin == "aggregate" {
+			configureAggregate(&stages[i], described[i+1:])
 		}
 		l.setInputCodecs(ctx, spec, all, i, &stages[i])
 		stages[i].Rekeys, stages[i].CheckRekey = all[i].followsTombstones(), l.checkTombstones(spec, all, i)

@@ -92,6 +92,67 @@ func TestAggregateIsExactAcrossPartitions(t *testing.T) {
 	awaitResults(t, c, "top", top...)
 }
 
+// The results of the window exceed what one run may produce once split has made a record of each entry.
+func TestSplitGetsAllResultsOfALargeWindow(t *testing.T) {
+	t.Parallel()
+	const keys, entries = 300, 900
+	b := harness.Start(t, harness.Options{})
+	c := b.Client(t)
+	pushPlugins(t, c, "aggregate", "split")
+	topic(t, c, "bids", 1)
+	aggregateInto(t, b, "bids", "best", `split,config={"field":"a"}`,
+		`aggregate,config={"size":"1m","top_records":1000,"rank_by":"value.p"}`, `split,config={"field":"top"}`)
+	value := must(json.Marshal(`{"a":[` + strings.Repeat(`{"p":1},`, entries-1) + `{"p":1}]}`))(t)
+	var bids []string
+	for key := range keys + 1 {
+		bids = append(bids, fmt.Sprintf(`{"key":"%d","timestamp":%d,"value":%s}`, key, 1+key/keys*60_000, value))
+	}
+	cliOutput(t, b, "produce", "bids", "--format", "ndjson", "--file", inputFile(t, bids...))
+	awaitEnd(t, c, "best", 0, keys*entries)
+}
+
+func TestAggregatePausesAtAResultThatOthersDependOn(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{})
+	c := b.Client(t)
+	pushPlugins(t, c, "aggregate")
+	topic(t, c, "notes", 1)
+	aggregateInto(t, b, "notes", "recent", `aggregate,config={"sliding":"1m","last":["n"]}`)
+	cliOutput(t, b, "topic", "alter", "recent", "--config", "max.message.bytes=2000")
+	large := strings.Repeat("x", 3000)
+	var notes []string
+	for i, n := range []string{"a", large, "c", "later"} {
+		notes = append(notes, fmt.Sprintf(`{"key":"k","timestamp":%d,"value":"{\"n\":\"%s\"}"}`, 60_000+i, n))
+	}
+	cliOutput(t, b, "produce", "notes", "--format", "ndjson", "--file", inputFile(t, notes...))
+	replicatest.Await(t, "the derivation pauses", func() bool { return must(c.Derivation(deadline(t), "recent"))(t).Paused })
+	cliOutput(t, b, "topic", "alter", "recent", "--config", "max.message.bytes=20000")
+	cliOutput(t, b, "derive", "resume", "recent")
+	awaitResults(t, c, "recent", `k {"start":1,"end":60001,"count":1,"last":{"n":"a"}}`,
+		`k {"start":2,"end":60002,"count":2,"last":{"n":"`+large+`"}}`, `k {"start":3,"end":60003,"count":3,"last":{"n":"c"}}`)
+}
+
+// Partition 1 has new records all the time, but the filter drops them.
+func TestDroppedRecordsDoNotHoldAComputedTime(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{})
+	c := b.Client(t)
+	pushPlugins(t, c, "aggregate", "compute", "filter")
+	topic(t, c, "logins", 2)
+	topic(t, c, "failures", 1)
+	cliOutput(t, b, "derive", "create", "failures", "--topic", "logins", "--output", "failures", "--idle-timeout", "2s",
+		"-s", `compute,config={"timestamp":"value.t"}`, "-s", `filter,config={"keep":"value.failed == true"}`,
+		"-s", `aggregate,config={"by":"value.user","size":"1s"}`)
+	produce(t, c, "logins", 0, `k={"t":1,"user":1,"failed":true}`, `k={"t":1000,"user":2,"failed":true}`)
+	replicatest.Await(t, "the window closes", func() bool {
+		produce(t, c, "logins", 1, `k={"t":1000,"user":3,"failed":false}`)
+		return len(rows(t, c, "failures", 0)) > 0
+	})
+	if got := rows(t, c, "failures", 0)[0]; got.Key != "1" || got.Value != `{"start":0,"end":1000,"count":1}` {
+		t.Errorf("the first result is %+v", got)
+	}
+}
+
 func TestAggregateKeepsDecodedValues(t *testing.T) {
 	t.Parallel()
 	b := harness.Start(t, harness.Options{})

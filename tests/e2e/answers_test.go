@@ -6,7 +6,6 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
-	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
 )
@@ -16,7 +15,7 @@ func TestStoredAnswersAreHiddenAndDeleted(t *testing.T) {
 	const answers = "__derivation_state_1_answers"
 	b, ctx := harness.Start(t, harness.Options{Security: harness.NewSecurity(t)}), deadline(t)
 	c := b.Client(t)
-	must(c.PutModule(ctx, "lookup", must(plugins.Module("lookup"))(t)))(t)
+	pushPlugins(t, c, "lookup")
 	must(c.CreateTopic(ctx, client.TopicSpec{Name: "allowed", Partitions: 1, Config: map[string]string{"cleanup.policy": "compact"}}))(t)
 	topic(t, c, "visits", 1)
 	topic(t, c, "admitted", 1)

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
 )
@@ -176,7 +175,7 @@ func TestEncodingNeedsPermissionForTheSubject(t *testing.T) {
 		return must(security.CreateToken(ctx, client.TokenSpec{Principal: principal}))(t).Token
 	}
 	registry := registryOf(t, b, sr.HTTPClient(s.HTTPClient(t)), sr.BearerToken(token("User:root")))
-	must(admin.PutModule(ctx, "filter", must(plugins.Module("filter"))(t)))(t)
+	pushPlugins(t, admin, "filter")
 	for _, name := range []string{"own", "hidden"} {
 		must(registry.CreateSchema(ctx, name+"-value", userSchema("")))(t)
 		must(admin.CreateTopic(ctx, client.TopicSpec{Name: name, Config: map[string]string{"value.schema.subject": name + "-value"}}))(t)

@@ -121,10 +121,13 @@ func TestRowObeysViews(t *testing.T) {
 		t.Errorf("a row of the view's topic: %v", err)
 	}
 
-	cli("view", "set", "public", "--topic", "users", "-s", `rekey,config={"fields":["id"]}`)
-	for _, key := range []string{"ann", "1", "eve"} {
-		if _, err := reader.Tables().Row(deadline(t), "public", []byte(key)); !client.IsCode(err, errcode.InvalidRequest) {
-			t.Errorf("row %s of a view with rekey: %v", key, err)
+	pushPlugins(t, admin, "compute")
+	for _, stage := range []string{`rekey,config={"fields":["id"]}`, `compute,config={"key":"value.id"}`} {
+		cli("view", "set", "public", "--topic", "users", "-s", stage)
+		for _, key := range []string{"ann", "1", "eve"} {
+			if _, err := reader.Tables().Row(deadline(t), "public", []byte(key)); !client.IsCode(err, errcode.InvalidRequest) {
+				t.Errorf("row %s of a view with %s: %v", key, stage, err)
+			}
 		}
 	}
 	script := filepath.Join(t.TempDir(), "mask.js")

@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
 )
@@ -232,7 +231,7 @@ func TestDryRunDecodesOnlyReadableSchemas(t *testing.T) {
 	registry := registryOf(t, b, sr.HTTPClient(s.HTTPClient(t)), sr.BearerToken(token("User:root", client.ACL{Role: "admin", Name: "*"})))
 	own := must(registry.CreateSchema(ctx, "own-value", userSchema("")))(t).ID
 	hidden := must(registry.CreateSchema(ctx, "hidden-value", sr.Schema{Schema: strings.Replace(userSchema("").Schema, "User", "Hidden", 1)}))(t).ID
-	must(admin.PutModule(ctx, "redact", must(plugins.Module("redact"))(t)))(t)
+	pushPlugins(t, admin, "redact")
 	app := b.ClientWith(t, client.Options{Token: token("User:app", client.ACL{Role: "producer", Name: "own"}, client.ACL{ResourceType: "module", Operation: "read", Name: "redact"})})
 	for id, allowed := range map[int]bool{own: true, hidden: false, 99: false} {
 		res, err := app.DryRunModule(ctx, "redact", 0, client.DryRun{

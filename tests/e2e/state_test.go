@@ -210,7 +210,7 @@ func expectUnchangeable(t *testing.T, c *client.Client) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
-	must(c.PutModule(ctx, "route", must(plugins.Module("route"))(t)))(t)
+	pushPlugins(t, c, "route")
 	topic(t, c, "router", 1)
 	config := `{"routes":[{"when":"key == 'k'","to":"` + firstChangelog + `"}]}`
 	must(c.SetPipeline(ctx, "router", []client.Stage{{Module: "route", Config: json.RawMessage(config)}}))(t)

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
 )
@@ -143,7 +142,7 @@ func TestAStageNeedsPermissionForItsTables(t *testing.T) {
 	security := client.NewSecurity(admin)
 	must(security.CreateACLs(ctx, client.ACL{Principal: "User:app", Role: "developer", Name: "app-", Pattern: "prefixed"},
 		client.ACL{Principal: "User:app", ResourceType: "module", Operation: "read", Name: "lookup"}))(t)
-	must(admin.PutModule(ctx, "lookup", must(plugins.Module("lookup"))(t)))(t)
+	pushPlugins(t, admin, "lookup")
 	for _, name := range []string{"app-in", "app-out", "app-table", "hidden"} {
 		must(admin.CreateTopic(ctx, client.TopicSpec{Name: name, Config: map[string]string{"cleanup.policy": "compact"}}))(t)
 	}
@@ -187,7 +186,7 @@ func TestModuleLogsNeedPermissionForTables(t *testing.T) {
 	admin := b.Client(t)
 	security := client.NewSecurity(admin)
 	must(security.CreateACLs(ctx, client.ACL{Principal: "User:app", Role: "developer", Name: "app-", Pattern: "prefixed"}))(t)
-	must(admin.PutModule(ctx, "lookup", must(plugins.Module("lookup"))(t)))(t)
+	pushPlugins(t, admin, "lookup")
 	must(admin.PutScript(ctx, "app-print", []byte(`export function transform(r, out) { console.log(r.value); out.keep(); }`)))(t)
 	must(admin.CreateTopic(ctx, client.TopicSpec{Name: "users", Config: map[string]string{"cleanup.policy": "compact"}}))(t)
 	must(admin.ProduceNDJSON(ctx, "users", 0, []byte(`{"key":"ann","value":{"pin":1}}`)))(t)

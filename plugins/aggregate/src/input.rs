@@ -42,6 +42,8 @@ pub struct Extractor {
     paths: Vec<Field>,
     /// For each path.
     uses: Vec<Use>,
+    /// For each path, where its last match ended.
+    ends: Vec<usize>,
     /// Of the whole value.
     whole: Vec<Use>,
     fields: Fields,
@@ -72,8 +74,8 @@ impl Extractor {
             _ => None,
         };
         let (fields, parses) = (Fields::new(&paths), !paths.is_empty() || !layout.is_plain());
-        let (layout, parts) = (layout.clone(), Parts::default());
-        Extractor { layout, paths, uses, whole, fields, siblings, parses, windowed, parts }
+        let (layout, parts, ends) = (layout.clone(), Parts::default(), vec![0; paths.len()]);
+        Extractor { layout, paths, uses, ends, whole, fields, siblings, parses, windowed, parts }
     }
 
     #[inline(always)]
@@ -95,7 +97,12 @@ impl Extractor {
             let why = "a field is in another array element than the group; split the array first";
             return Err((CODE_UNUSABLE, why.into()));
         }
+        self.ends.fill(0);
         for found in all {
+            if found.start < self.ends[found.path] {
+                continue; // an element of the array that was found, because another path leads into it
+            }
+            self.ends[found.path] = found.end;
             let path = &self.paths[found.path];
             self.parts.take(&self.layout, self.uses[found.path], Some(path), value, found.start..found.end)?;
         }
@@ -155,7 +162,9 @@ impl Parts {
     }
 
     fn rank(&mut self, layout: &Layout, value: &[u8], at: i64) -> Result<(), Refusal> {
-        let Some(top) = &layout.top_records else { return Ok(()) };
+        let Some(top) = &layout.top_records else {
+            return Ok(());
+        };
         self.order.clear();
         for (i, term) in top.terms.iter().enumerate() {
             let path = term.of.as_ref();

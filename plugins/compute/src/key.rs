@@ -13,15 +13,17 @@ pub struct Key {
 
 impl Key {
     pub fn new(s: &mut Settings, scope: &mut Scope) -> Result<Option<Self>, String> {
-        let Some(json) = s.raw("key") else { return Ok(None) };
+        let Some(json) = s.raw("key") else {
+            return Ok(None);
+        };
         if kind(json) != Kind::Array {
-            return Ok(Some(Key { parts: vec![Setting::new("key".into(), json, scope)?] }));
+            return Ok(Some(Key { parts: vec![Setting::not_null("key".into(), json, scope)?] }));
         }
         let mut list = Vec::new();
         if elements(json, |at| list.push(&json[at])).is_err() || list.is_empty() {
             return Err(s.error("key", "must have at least one expression"));
         }
-        let parts = list.iter().enumerate().map(|(i, json)| Setting::new(format!("key[{i}]"), json, scope));
+        let parts = list.iter().enumerate().map(|(i, json)| Setting::not_null(format!("key[{i}]"), json, scope));
         Ok(Some(Key { parts: parts.collect::<Result<_, _>>()? }))
     }
 

@@ -31,6 +31,8 @@ struct Compute {
     key: Option<Key>,
     headers: Vec<(String, Setting)>,
     timestamp: Option<Setting>,
+    /// How far the computed time may be after the record's timestamp.
+    max_ahead: i64,
     tombstones: Tombstones,
     on_invalid: OnInvalid,
     on_missing: OnInvalid,
@@ -44,7 +46,11 @@ impl Transform for Compute {
         let (shape, key) = (Shape::new(&mut s, &mut scope)?, Key::new(&mut s, &mut scope)?);
         let headers = Setting::map(&mut s, "headers", &mut scope)?;
         let timestamp =
-            s.raw("timestamp").map(|json| Setting::new("timestamp".into(), json, &mut scope)).transpose()?;
+            s.raw("timestamp").map(|json| Setting::not_null("timestamp".into(), json, &mut scope)).transpose()?;
+        let max_ahead = match s.duration("max_ahead")? {
+            Some(_) if timestamp.is_none() => return Err(s.error("max_ahead", r#"needs "timestamp""#)),
+            limit => limit.unwrap_or(i64::MAX),
+        };
         let tombstones = match s.string("tombstones")?.as_deref() {
             None if timestamp.is_some() => Tombstones::Reject,
             None | Some("rekey") => Tombstones::Rekey,
@@ -61,13 +67,25 @@ impl Transform for Compute {
         }
         scope.prepare();
         let (new_key, new_value) = (Vec::new(), Vec::new());
-        Ok(Compute { scope, shape, key, headers, timestamp, tombstones, on_invalid, on_missing, new_key, new_value })
+        Ok(Compute {
+            scope,
+            shape,
+            key,
+            headers,
+            timestamp,
+            max_ahead,
+            tombstones,
+            on_invalid,
+            on_missing,
+            new_key,
+            new_value,
+        })
     }
 
     fn fields(&self) -> u32 {
         let headers = self.headers.iter().map(|(_, setting)| setting.expression.reads.parts | wasmill::HEADERS);
         let key = self.key.iter().flat_map(Key::reads).map(|reads| reads.parts | wasmill::KEY);
-        let timestamp = self.timestamp.iter().map(|setting| setting.expression.reads.parts);
+        let timestamp = self.timestamp.iter().map(|setting| setting.expression.reads.parts | wasmill::TIMESTAMP);
         // A value that is not requested looks like a tombstone.
         headers.chain(key).chain(timestamp).fold(wasmill::VALUE | self.shape.parts(), |all, parts| all | parts)
     }
@@ -98,6 +116,9 @@ impl Compute {
         if let Some(setting) = &self.timestamp {
             match setting.required(facts.time(&setting.expression))? {
                 ..0 => return Err(setting.fault("the time is before 1970")),
+                time if time > r.timestamp().saturating_add(self.max_ahead) => {
+                    return Err(setting.fault(r#"the time is more than "max_ahead" after the record's timestamp"#))
+                }
                 time => new.timestamp = Some(time),
             }
         }
@@ -153,7 +174,9 @@ fn headers<'a>(set: &'a [(String, Setting)], r: &Record<'a>, facts: &Facts<'a>) 
         length += 1;
     }
     for (name, setting) in set {
-        let Some(text) = facts.text(&setting.expression).map_err(|why| setting.fault(why))? else { continue };
+        let Some(text) = facts.text(&setting.expression).map_err(|why| setting.fault(why))? else {
+            continue;
+        };
         bytes += text.len();
         if bytes > MAX_BYTES {
             return Err(setting.fault(TOO_LARGE));

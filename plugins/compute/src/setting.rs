@@ -29,6 +29,14 @@ impl Setting {
         }
     }
 
+    /// For a result that is required.
+    pub fn not_null(name: String, json: &[u8], scope: &mut Scope) -> Result<Self, String> {
+        if kind(json) == Kind::Null {
+            return Err(format!("\"{name}\" cannot be null"));
+        }
+        Self::new(name, json, scope)
+    }
+
     /// Reads an object that maps names to expressions.
     pub fn map(s: &mut Settings, key: &'static str, scope: &mut Scope) -> Result<Vec<(String, Self)>, String> {
         let named = |(name, json)| Self::new(format!("{key}.{name}"), json, scope).map(|setting| (name, setting));

@@ -43,7 +43,7 @@ impl Shape {
             Some(json) if kind(json) == Kind::Object => {
                 Ok(Shape::Object(Setting::map(s, "value", scope)?.into_iter().map(Member::new).collect()))
             }
-            Some(json) => Setting::new("value".into(), json, scope).map(Shape::Whole),
+            Some(json) => Setting::not_null("value".into(), json, scope).map(Shape::Whole),
             None if edits => Edits::new(set, remove, scope).map(Shape::Edited),
             None => Ok(Shape::Unchanged),
         }

@@ -60,6 +60,6 @@ fn required_literal(pattern: &[u8]) -> Option<(usize, &[u8])> {
         rest = group[length..].strip_prefix(b")")?;
     }
     let length = rest.iter().take_while(|c| is_plain(c)).count();
-    let last_is_optional = matches!(rest.get(length), Some(b'?' | b'*' | b'{'));
+    let last_is_optional = matches!(rest.get(length), Some(b'?' | b'*' | b'{' | b'+')); // as in b+*
     (!rest.contains(&b'|')).then_some((lead, &rest[..length.checked_sub(last_is_optional.into())?]))
 }

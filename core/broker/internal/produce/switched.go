@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"iter"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -111,20 +112,15 @@ func (e earlierRoutes) remedy() string {
 func (u *sequencedUnit) skipStored(ctx context.Context, a *sequencedAttempt, old transform.Plan, earlier earlierRoutes) error {
 	var skipped []delivery
 	for _, topic := range u.existingTopics(old) {
-		if routedTo(topic, a.Routed).records == 0 {
+		wanted := routedTo(topic, a.Routed)
+		if wanted.records == 0 {
 			continue
 		}
-		holders, number := map[int32]bool{}, int32(0)
-		for at, err := range u.claimAll(ctx, topic, earlier.position.Origin) {
-			if err != nil {
-				return err
-			}
-			if at.Origin != "" && earlier.position.Reached(at) {
-				holders[number] = true
-			}
-			number++
+		holders, err := earlier.holders(u.claimAll(ctx, topic, earlier.position.Origin))
+		if err != nil {
+			return err
 		}
-		stored, exact := earlier.match(topic, holders, a)
+		stored, exact := earlier.match(topic, holders, wanted, a.deliveries)
 		if !exact {
 			return errcode.New(errcode.RoutingChanged, "version %d of the pipeline of %q stored a part of the webhook in topic %q, "+
 				"which the current version could repeat; %s", old.Version, u.topic.Name, topic.Name, earlier.remedy())
@@ -141,13 +137,30 @@ func (u *sequencedUnit) skipStored(ctx context.Context, a *sequencedAttempt, old
 	return nil
 }
 
-// match returns the deliveries of a that a topic already has: all of them, or else those of each partition that has exactly the
-// same records. holders are the partitions with earlier records. exact is false if some of these records have no match.
-func (e earlierRoutes) match(topic transform.Topic, holders map[int32]bool, a *sequencedAttempt) (stored []delivery, exact bool) {
-	had, wanted := routedTo(topic, e.outputs), routedTo(topic, a.Routed)
+// holders returns the partitions with earlier records, given the position of each partition of a topic.
+func (e earlierRoutes) holders(positions iter.Seq2[partition.Position, error]) (map[int32]bool, error) {
+	holders, number := map[int32]bool{}, int32(0)
+	for at, err := range positions {
+		if err != nil {
+			return nil, err
+		}
+		if at.Origin != "" && e.position.Reached(at) {
+			holders[number] = true
+		}
+		number++
+	}
+	return holders, nil
+}
+
+// match returns the deliveries that a topic already has: all of them, or else those of each partition that has exactly the
+// same records. exact is false if some earlier records have no match.
+func (e earlierRoutes) match(
+	topic transform.Topic, holders map[int32]bool, wanted topicShare, deliveries []delivery,
+) (stored []delivery, exact bool) {
+	had := routedTo(topic, e.outputs)
 	all := len(holders) >= had.partitions && had.records >= wanted.records && (e.whole || bytes.Equal(had.payload, wanted.payload))
 	payload := func(o transform.Output) []byte { return routedTo(topic, []transform.Output{o}).payload }
-	for _, d := range a.deliveries {
+	for _, d := range deliveries {
 		same := func(o transform.Output) bool {
 			return o.Number == d.Number && bytes.Equal(payload(o), payload(d.Output))
 		}

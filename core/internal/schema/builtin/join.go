@@ -9,13 +9,6 @@ import (
 // JoinHotKey is the code with which the plugin join rejects a record that has too many partners.
 const JoinHotKey = 5
 
-// The counters of the plugin join.
-const (
-	JoinMatched   = "matched"
-	JoinUnmatched = "unmatched"
-	JoinLate      = "late"
-)
-
 // DescribeJoin describes what the plugin join does with the values of one input. key is empty for the record's key.
 func DescribeJoin(topic, key string) Plugin {
 	p := Plugin{Value: schema.Mapping{Moves: []schema.Move{{To: []string{topic}, From: schema.Stay.From}}}}

@@ -31,6 +31,14 @@ func (p Position) PartitionName() string { return api.PartitionName(p.Topic, p.P
 // JoinCounts is the part of an account that a join keeps in its state.
 type JoinCounts = api.JoinCounts
 
+// JoinCounters are the counters of the plugin join.
+var JoinCounters = []string{"matched", "unmatched", "late"}
+
+// JoinCountsOf returns the counts of a join, given the total of each of JoinCounters.
+func JoinCountsOf(total func(counter string) int64) *JoinCounts {
+	return &JoinCounts{Matched: total(JoinCounters[0]), Unmatched: total(JoinCounters[1]), Late: total(JoinCounters[2])}
+}
+
 // Part returns the tally as a part. current says that its last discarded record is not acknowledged.
 func (t Tally) Part(current bool, now time.Time) Part {
 	return Part{Account: t.Account(), Problem: t.isProblem(current, now)}

@@ -18,9 +18,6 @@ var described = []string{
 	"rename", "route", "sample", "split", "unique", "unwrap", "validate",
 }
 
-// plainAggregate lists the settings with which aggregate stores only the fields in "by" and "fields".
-var plainAggregate = []string{"by", "fields", "size", "advance", "grace", "emit", "late", "late_topic", "on_invalid"}
-
 // stage is a stage of the resource owner.
 type stage struct {
 	metadata.Stage
@@ -34,10 +31,7 @@ func newStage(owner flow.Node, definition metadata.Stage, plugin string) stage {
 	s := stage{Stage: definition, owner: owner}
 	_ = json.Unmarshal(s.Config, &s.settings) // the plugin refuses a wrong configuration
 	known := slices.Contains(described, plugin) && (len(s.Secrets) == 0 || plugin == "redact" || plugin == "pii")
-	for name := range s.settings {
-		known = known && (plugin != "aggregate" || slices.Contains(plainAggregate, name))
-	}
-	if known {
+	if known && (plugin != "aggregate" || builtin.IsPlainAggregate(s.Config)) {
 		s.plugin, s.Plugin = plugin, builtin.Describe(plugin, s.Config)
 	}
 	return s

@@ -59,6 +59,8 @@ type Times struct {
 	Least int64
 	// Bounded ignores the outputs beyond the year 9999. A join rejects them, so they must not advance its watermark.
 	Bounded bool
+	// HasOutput means that Observe has met an output.
+	HasOutput bool
 }
 
 // NoTimes returns the times of no record.
@@ -76,7 +78,7 @@ func (t *Times) Observe(source []record.Record, result *pipeline.Result, first, 
 	}
 	add := func(e *pipeline.Emitted) {
 		if first <= e.Source && e.Source < end && (!t.Bounded || e.Timestamp <= maxTimestamp) {
-			t.Output, t.Least = max(t.Output, e.Timestamp), min(t.Least, e.Timestamp)
+			t.Output, t.Least, t.HasOutput = max(t.Output, e.Timestamp), min(t.Least, e.Timestamp), true
 			t.Shifted = t.Shifted || ticks || e.Timestamp != source[e.Source].Timestamp
 		}
 	}
