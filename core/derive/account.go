@@ -8,6 +8,8 @@ import (
 
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/wasm/state"
 )
 
 // A task stores its account in front of the plan of its saved position, and in the position of each checkpoint. It
@@ -59,6 +61,13 @@ func (b *book) add(t account.Tally, d *metadata.Derivation, lost loss) {
 		}
 	}
 	b.current.tally.Add(t)
+}
+
+// noteJoin copies the counters from the stateful stages of a task, if its derivation joins.
+func (b *book) noteJoin(by *transform.Partitioning, stages []*state.Stage) {
+	if by.Joins && len(stages) > 0 {
+		b.join.Store(account.JoinCountsOf(stages[0].Counters.Total))
+	}
 }
 
 func (b *book) openParts() account.Partial {

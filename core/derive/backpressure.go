@@ -3,6 +3,9 @@ package derive
 import (
 	"context"
 	"time"
+
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/transform"
 )
 
 const (
@@ -22,10 +25,10 @@ type backpressure struct {
 }
 
 // newBackpressure lowers the limit for the windows of several inputs. Stream time advances at the end of the shuffle topic, so
-// their state has to hold all that is pending there.
-func newBackpressure(t *task, limit int64) backpressure {
-	if s := t.meta.Declared().Shuffle; s != nil && len(t.meta.Inputs) > 0 && t.pipeline.Partitioning().UsesTime {
-		if topic := t.Loader.Image().Topic(s.Topic()); topic != nil {
+// their state has to hold all that is pending there. by is nil if the stages cannot be loaded.
+func newBackpressure(image *metadata.Image, d *metadata.Derivation, by *transform.Partitioning, limit int64) backpressure {
+	if s := d.Declared().Shuffle; s != nil && len(d.Inputs) > 0 && by != nil && by.UsesTime {
+		if topic := image.Topic(s.Topic()); topic != nil {
 			limit = min(limit, max(4, int64(topic.Partitions))*pendingPerPartition)
 		}
 	}

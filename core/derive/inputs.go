@@ -44,11 +44,3 @@ func (s *stretch) positionOf(source int, offset int64) account.Position {
 	}
 	return p
 }
-
-// joinCounts returns the counters in the state of a tail that joins, and nil for any other task.
-func joinCounts(t *task) *account.JoinCounts {
-	if t.table == nil || !t.meta.IsTail() || !t.pipeline.Partitioning().Joins {
-		return nil
-	}
-	return account.JoinCountsOf(t.stages()[0].Counters.Total)
-}

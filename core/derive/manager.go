@@ -199,7 +199,8 @@ func (m *Manager) newTask(d *derivation, at SourceAt, saved *versions) *task {
 	}
 	t.answerLog = answerLog{logs: m.options.AnswerLogs, meta: d.meta, number: at.Number, source: at.Source}
 	t.ticker = ticker{graph: graph{Manager: m}, tracker: d.tracker, advanced: time.Now()}
-	t.shuffle.task, t.strays.task, t.backpressure = t, t, newBackpressure(t, m.shuffleBytes)
+	t.shuffle.task, t.strays.task = t, t
+	t.backpressure = newBackpressure(t.Loader.Image(), t.meta, t.pipeline.Partitioning(), m.shuffleBytes)
 	if m.options.Guard != nil {
 		t.guard = m.options.Guard(d.meta)
 	}
