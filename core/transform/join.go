@@ -84,7 +84,7 @@ func (s Spec) input() metadata.Input {
 // configureJoin completes the stage that joins. The module gets the inputs as a setting.
 func configureJoin(spec Spec, s *pipeline.StageSpec) error {
 	if len(spec.Inputs) != 2 {
-		return errcode.New(errcode.InvalidPipeline, "%s: join runs only in a derivation with two inputs; try it with 'wasmill test'", spec.Name)
+		return errcode.New(errcode.InvalidPipeline, "%s: join runs only in a derivation with two inputs; declare exactly two", spec.Name)
 	}
 	var inputs []map[string]string
 	for _, in := range spec.Inputs {
