@@ -78,6 +78,11 @@ type DryRun struct {
 	Encode   string   `json:"encode,omitempty" schema:"nullable"`    // As in a stage.
 	SchemaID int      `json:"schema_id,omitempty" schema:"nullable"` // As in a stage.
 	Tables   []string `json:"tables,omitempty" schema:"nullable"`    // As in a stage.
+	// The inputs of a derivation that has several; place must be derivation. The records then have their indexes as
+	// offsets, can name their own partitions, and share one state.
+	Inputs []DerivationInput `json:"inputs,omitempty" schema:"nullable"`
+	// With inputs: the topic of each record, in the order of the records.
+	RecordTopics []string `json:"record_topics,omitempty" schema:"nullable"`
 }
 
 // Plugin describes a built-in plugin.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/access"
+	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 )
 
@@ -149,8 +150,9 @@ func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRu
 			return nil, err
 		}
 	}
+	checks := admin.DryRunChecks{Inspect: b.checker.Inspect, AllowDecoding: NewSchemas(b).allowDecoding}
 	if req.Decode || req.Encode != "" {
-		if err := NewSchemas(b).allowDecoding(ctx, req.Records); err != nil {
+		if err := checks.AllowDecoding(ctx, req.Records); err != nil {
 			return nil, err
 		}
 	}
@@ -166,7 +168,7 @@ func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRu
 	if req.Tables, err = b.stageTables.of(ctx, stage, req.Draft); err != nil {
 		return nil, err
 	}
-	result, err := b.modules.DryRun(ctx, name, version, req, b.checker.Inspect)
+	result, err := b.modules.DryRun(ctx, name, version, req, checks)
 	if err == nil {
 		result.MissingTopics = b.redact.Topics(ctx, result.MissingTopics)
 	}

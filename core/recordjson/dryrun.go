@@ -17,12 +17,15 @@ type DryRun struct {
 	Encode          string
 	SchemaID        int
 	Tables          []string
+	Inputs          []byte // JSON; nil for none
+	RecordTopics    []string
 	Text            bool
 	Script, Plugin  *string // a draft of the module; nil for none
 }
 
 // ReadDryRun reads {"topic","partition","place","config","on_error","dead_letter_topic","limits","output","decode",
-// "encode","schema_id","tables","position","text","script","plugin","records"}. Otherwise it is like Read.
+// "encode","schema_id","tables","inputs","record_topics","position","text","script","plugin","records"}. Otherwise it is
+// like Read.
 func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 	r.begin(body)
 	s := &r.scan
@@ -38,6 +41,7 @@ func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 			d.Topic, err = s.stringOrNull()
 		case "partition":
 			d.Partition, err = r.partitionNumber()
+			d.Partition = max(d.Partition, 0) // null is r.Partition, which can stand for any
 		case "place":
 			d.Place, err = s.stringOrNull()
 		case "on_error":
@@ -62,19 +66,18 @@ func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 			err = unmarshalValue(s, &d.SchemaID, at, "schema_id must be an integer")
 		case "tables":
 			err = unmarshalValue(s, &d.Tables, at, "tables must be a list of topic names")
+		case "inputs":
+			d.Inputs, _, err = s.anyValue()
+		case "record_topics":
+			err = unmarshalValue(s, &d.RecordTopics, at, "record_topics must be a list of topic names")
 		case "text":
 			d.Text, err = optionalBool(s)
 		case "config":
-			if !s.null() {
-				var spaced bool
-				if d.Config, spaced, err = s.anyValue(); spaced {
-					d.Config = appendCompact(nil, d.Config)
-				}
-			}
+			d.Config, err = optionalCompact(s)
 		case "records":
 			err = r.list()
 		default:
-			err = s.errorAt(at, "unknown member %q; the body has topic, partition, place, config, on_error, dead_letter_topic, limits, output, decode, encode, schema_id, tables, position, text, script, plugin and records", clip(name))
+			err = s.errorAt(at, "unknown member %q; the body has topic, partition, place, config, on_error, dead_letter_topic, limits, output, decode, encode, schema_id, tables, inputs, record_topics, position, text, script, plugin and records", clip(name))
 		}
 		return err
 	})
@@ -94,6 +97,18 @@ func unmarshalValue(s *scanner, into any, at int, mismatch string) error {
 		return s.errorAt(at, "%s", mismatch)
 	}
 	return err
+}
+
+// optionalCompact reads any value as compact JSON, or null as nil.
+func optionalCompact(s *scanner) ([]byte, error) {
+	if s.null() {
+		return nil, nil
+	}
+	text, spaced, err := s.anyValue()
+	if spaced {
+		text = appendCompact(nil, text)
+	}
+	return text, err
 }
 
 // optionalBool reads a boolean, or null as false.

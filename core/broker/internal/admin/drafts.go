@@ -35,7 +35,7 @@ func (r *recentDrafts) touch(hash string) (evicted []string) {
 }
 
 // dryRunDraft runs req.Draft as if it were the newest version of a module. It has the limits of an upload.
-func (svc *Modules) dryRunDraft(ctx context.Context, name string, req DryRunRequest, inspect Inspector) (*DryRunResult, error) {
+func (svc *Modules) dryRunDraft(ctx context.Context, name string, req DryRunRequest, checks DryRunChecks) (*DryRunResult, error) {
 	if err := metadata.CheckName(errcode.InvalidModule, "module", name); err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func (svc *Modules) dryRunDraft(ctx context.Context, name string, req DryRunRequ
 	if err != nil {
 		return nil, err
 	}
-	result, err := svc.dryRun(ctx, loader, api.Stage{Module: name}, req, inspect)
+	result, err := svc.dryRun(ctx, loader, api.Stage{Module: name}, req, checks)
 	if err != nil {
 		return nil, err
 	}

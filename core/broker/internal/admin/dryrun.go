@@ -30,19 +30,24 @@ var dryRunPositions = map[string]struct{ first, last bool }{
 	"": {true, true}, "only": {true, true}, "first": {true, false}, "middle": {false, false}, "last": {false, true},
 }
 
-// Inspector returns the warnings of a dry run.
-type Inspector func(context.Context, *Trial, *TrialRun) []string
+// DryRunChecks are the parts of a dry run that depend on its caller.
+type DryRunChecks struct {
+	// Inspect returns the warnings of a run.
+	Inspect func(context.Context, *Trial, *TrialRun) []string
+	// AllowDecoding fails unless the caller may read the schemas of the records' values.
+	AllowDecoding func(context.Context, []record.Record) error
+}
 
 // DryRun implements broker.Broker.DryRun.
-func (svc *Modules) DryRun(ctx context.Context, name string, version int, req DryRunRequest, inspect Inspector) (*DryRunResult, error) {
+func (svc *Modules) DryRun(ctx context.Context, name string, version int, req DryRunRequest, checks DryRunChecks) (*DryRunResult, error) {
 	if req.Draft != nil {
-		return svc.dryRunDraft(ctx, name, req, inspect)
+		return svc.dryRunDraft(ctx, name, req, checks)
 	}
 	m, err := svc.Module(ctx, name, version)
 	if err != nil {
 		return nil, err
 	}
-	return svc.dryRun(ctx, svc.Loader, api.Stage{Module: name, Version: m.Version}, req, inspect)
+	return svc.dryRun(ctx, svc.Loader, api.Stage{Module: name, Version: m.Version}, req, checks)
 }
 
 // trialSpec completes a stage that has only its module.
@@ -66,17 +71,20 @@ func trialSpec(stage api.Stage, req *DryRunRequest) (TrialSpec, error) {
 }
 
 func (svc *Modules) dryRun(
-	ctx context.Context, loader *transform.Loader, stage api.Stage, req DryRunRequest, inspect Inspector,
+	ctx context.Context, loader *transform.Loader, stage api.Stage, req DryRunRequest, checks DryRunChecks,
 ) (*DryRunResult, error) {
 	spec, err := trialSpec(stage, &req)
 	if err != nil {
 		return nil, err
 	}
+	if len(req.Inputs) > 0 || len(req.RecordTopics) > 0 {
+		return svc.dryRunInputs(ctx, loader, spec, &req, checks)
+	}
 	trial, err := svc.openTrial(ctx, loader, spec, false)
 	// A write pipeline is the default place. With encode=destination, only its destination has been authorized.
 	if errors.Is(err, pipeline.ErrStatePlace) && spec.Place == abi.PlaceWrite && metadata.EncodeFormat(req.Encode) != metadata.EncodeDestination {
 		req.Place = "derivation"
-		return svc.dryRun(ctx, loader, stage, req, inspect)
+		return svc.dryRun(ctx, loader, stage, req, checks)
 	}
 	if err != nil {
 		return nil, err
@@ -88,27 +96,31 @@ func (svc *Modules) dryRun(
 	if err = trial.Run(ctx, run); err != nil {
 		return nil, fmt.Errorf("%s: %w", spec.Name, err)
 	}
-	done := &DryRunResult{
-		Module: trial.Module, Elapsed: time.Since(started), Verdicts: dryRunVerdicts(&run.Result, spec.Output, spec.Place),
-		Fuel: run.Notes.Outcome.Fuel, Metrics: run.Notes.Metrics, LogsOmitted: run.Notes.Omitted,
-		Logs: shape.Convert(run.Notes.Lines, func(l engine.LogLine) api.DryRunLine {
-			return api.DryRunLine{Level: strings.ToLower(l.Level.String()), Line: l.Text}
-		}),
-		MissingTopics: svc.missingTopics(run.Result.Routed),
-	}
-	done.Warnings = inspect(ctx, trial, run)
+	done := &DryRunResult{Module: trial.Module, Elapsed: time.Since(started)}
+	svc.addVerdicts(done, trial, &run.Result)
+	done.setNotes(&run.Notes)
+	done.Warnings = checks.Inspect(ctx, trial, run)
 	return done, measureAlone(ctx, trial, run, done.Verdicts)
 }
 
-// missingTopics are those of routed records that there are not.
-func (svc *Modules) missingTopics(routed []pipeline.Emitted) []string {
-	var missing []string
-	for _, e := range routed {
-		if svc.IsMissing(e.Topic) && !slices.Contains(missing, e.Topic) {
-			missing = append(missing, e.Topic)
+func (r *DryRunResult) setNotes(notes *engine.Trial) {
+	r.Fuel, r.Metrics, r.LogsOmitted = notes.Outcome.Fuel, notes.Metrics, notes.Omitted
+	r.Logs = shape.Convert(notes.Lines, func(l engine.LogLine) api.DryRunLine {
+		return api.DryRunLine{Level: strings.ToLower(l.Level.String()), Line: l.Text}
+	})
+}
+
+// addVerdicts adds the verdicts of the next records, and the missing topics that they are routed to.
+func (svc *Modules) addVerdicts(to *DryRunResult, trial *Trial, result *pipeline.Result) {
+	for _, v := range dryRunVerdicts(result, trial.Output, trial.Place) {
+		v.Index = len(to.Verdicts)
+		to.Verdicts = append(to.Verdicts, v)
+	}
+	for _, e := range result.Routed {
+		if svc.IsMissing(e.Topic) && !slices.Contains(to.MissingTopics, e.Topic) {
+			to.MissingTopics = append(to.MissingTopics, e.Topic)
 		}
 	}
-	return missing
 }
 
 // measureAlone runs each record in a call of its own, and notes what that takes: a call with many tells only the sum. Those
@@ -132,7 +144,7 @@ func dryRunVerdicts(result *pipeline.Result, topicName string, place abi.Place) 
 	verdicts := make([]DryRunVerdict, len(result.Verdicts))
 	for i, v := range result.Verdicts {
 		verdicts[i] = DryRunVerdict{
-			Index: i, Verdict: v.Kind.String(), Failed: v.Failed, Code: int(v.Code), Message: v.Message,
+			Verdict: v.Kind.String(), Failed: v.Failed, Code: int(v.Code), Message: v.Message,
 			Held: result.Outcome(i) == pipeline.OutcomeAbsorbed,
 		}
 	}

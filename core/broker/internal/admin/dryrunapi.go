@@ -27,12 +27,19 @@ type DryRunRequest struct {
 	Encode   string
 	SchemaID int
 	Tables   []string
+	// Inputs and RecordTopics are as in api.DryRun. RecordPartitions, if present, replaces Partition in a run with Inputs.
+	Inputs           []api.DerivationInput
+	RecordTopics     []string
+	RecordPartitions []int32
 }
 
 // Destination returns the topic of the records that the stage does not route.
 func (r *DryRunRequest) Destination() string {
 	if r.Place == "derivation" && r.Output != "" {
 		return r.Output
+	}
+	if r.Topic == "" && len(r.Inputs) > 0 {
+		return r.Inputs[0].Topic
 	}
 	return r.Topic
 }

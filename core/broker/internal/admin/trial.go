@@ -44,6 +44,9 @@ type TrialRun struct {
 	Partition int32
 	Records   []record.Record
 	Codec     record.Codec // with which outputs would be stored
+	// State, if set, makes the run continue earlier ones: it uses this state, and adds to Notes. The OffsetDelta of a record is
+	// then its offset.
+	State *pipeline.State
 
 	Result    pipeline.Result
 	Notes     engine.Trial
@@ -80,9 +83,9 @@ func (svc *Modules) openTrial(ctx context.Context, loader *transform.Loader, spe
 // Close frees the stage's instances.
 func (t *Trial) Close() { t.pipeline.Release() }
 
-// Run takes run.Records through the stage, and replaces the results in run. A stateful stage starts with empty state.
+// Run takes run.Records through the stage, and replaces the results in run. A stateful stage starts with empty state,
+// unless run has a State.
 func (t *Trial) Run(ctx context.Context, run *TrialRun) error {
-	run.Notes, run.Oversized = engine.Trial{}, nil
 	in := pipeline.Input{
 		Topic: t.Topic, Partition: run.Partition, Place: t.Place, BaseOffset: -1, Records: run.Records, Trial: &run.Notes,
 		Leave: t.leave(run), // without MayStay, as every verdict is wanted
@@ -90,12 +93,19 @@ func (t *Trial) Run(ctx context.Context, run *TrialRun) error {
 	if t.Place == abi.PlaceView {
 		in.Topic, in.Leave = t.Output, transform.RefuseRoute
 	}
+	if run.State != nil {
+		in.BaseOffset = 0
+		return t.pipeline.Run(pipeline.WithState(ctx, run.State), in, &run.Result)
+	}
+	run.Notes, run.Oversized = engine.Trial{}, nil
 	if t.Held {
-		ctx = pipeline.WithState(ctx, &pipeline.State{
-			Table: state.NewTable(nil, state.Usage{}), Begin: math.MinInt64, End: math.MaxInt64, Held: true,
-		})
+		ctx = pipeline.WithState(ctx, emptyState(true))
 	}
 	return t.pipeline.Run(ctx, in, &run.Result)
+}
+
+func emptyState(held bool) *pipeline.State {
+	return &pipeline.State{Table: state.NewTable(nil, state.Usage{}), Begin: math.MinInt64, End: math.MaxInt64, Held: held}
 }
 
 // leave refuses the records that could not be stored, so that the stage fails on them as it would in use. A missing

@@ -78,7 +78,7 @@ func (c *Checker) Open(ctx context.Context) (context.Context, *Report) {
 	}), report
 }
 
-// Inspect implements admin.Inspector.
+// Inspect implements admin.DryRunChecks.Inspect.
 func (c *Checker) Inspect(ctx context.Context, trial *admin.Trial, run *admin.TrialRun) []string {
 	ctx, cancel := context.WithTimeout(ctx, c.Limits.Check)
 	defer cancel()

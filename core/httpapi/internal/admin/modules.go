@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"strconv"
@@ -185,7 +186,7 @@ func (h Modules) DryRun(c *wire.Call) error {
 	if err := c.Body.Memory.Add(records.RecordCopies * len(b.Bytes())); err != nil {
 		return err
 	}
-	in := records.NewInput(&c.Body.Memory, c.Limits.MaxRecords, 0, h.Now())
+	in := records.NewInput(&c.Body.Memory, c.Limits.MaxRecords, broker.AnyPartition, h.Now())
 	defer in.Recycle()
 	d, err := in.Reader.ReadDryRun(b.Bytes())
 	if err != nil {
@@ -195,10 +196,8 @@ func (h Modules) DryRun(c *wire.Call) error {
 	if req.Draft, err = draftOf(name, version, &d, c.Limits.MaxModuleBytes); err != nil {
 		return err
 	}
-	if d.Limits != nil {
-		if err = recordjson.Decode(d.Limits, &req.Limits); err != nil {
-			return errcode.New(errcode.InvalidJSON, "in the value of limits: %s", errcode.From(err).Detail)
-		}
+	if err = cmp.Or(decodeMember("limits", d.Limits, &req.Limits), decodeMember("inputs", d.Inputs, &req.Inputs)); err != nil {
+		return err
 	}
 	res, err := h.Broker.DryRun(c.Ctx, name, version, req)
 	if err != nil {
@@ -213,14 +212,29 @@ func (h Modules) DryRun(c *wire.Call) error {
 	return nil
 }
 
+// decodeMember decodes the value of a member. text is nil if the member is absent.
+func decodeMember(name string, text []byte, into any) error {
+	if text == nil {
+		return nil
+	}
+	if err := recordjson.Decode(text, into); err != nil {
+		return errcode.New(errcode.InvalidJSON, "in the value of %s: %s", name, errcode.From(err).Detail)
+	}
+	return nil
+}
+
 // dryRunRequest is what a body asks for, as the broker is asked.
 func dryRunRequest(d *recordjson.DryRun, input []broker.InputRecord) broker.DryRunRequest {
 	req := broker.DryRunRequest{
 		Topic: d.Topic, Partition: d.Partition, Place: d.Place, Config: d.Config, OnError: api.OnError(d.OnError),
 		DeadLetterTopic: d.DeadLetterTopic, Output: d.Output, Decode: d.Decode, Position: d.Position,
 		Encode: d.Encode, SchemaID: d.SchemaID, Tables: d.Tables, Records: make([]record.Record, len(input)),
+		RecordTopics: d.RecordTopics, RecordPartitions: make([]int32, len(input)),
 	}
 	for i := range input {
+		if req.RecordPartitions[i] = input[i].Partition; input[i].Partition == broker.AnyPartition {
+			req.RecordPartitions[i] = d.Partition
+		}
 		req.Records[i] = input[i].Record
 		req.Records[i].OffsetDelta = int32(i)
 	}
