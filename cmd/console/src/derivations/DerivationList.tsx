@@ -8,7 +8,7 @@ export default function DerivationList() {
     <>
       <PageHeader
         title="Derivations"
-        description="A derivation continuously transforms the records of one topic into other topics."
+        description="A derivation continuously transforms the records of one or more topics into other topics."
       />
       <Loaded query={query}>
         {({ derivations }) => (

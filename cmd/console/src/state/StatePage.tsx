@@ -1,7 +1,7 @@
 import { useState } from "react";
 import { Link, useLocation } from "wouter";
 import { path, useApi, type Derivation, type DerivationState } from "../api";
-import { TopicLink, workbenchHref } from "../topics/links";
+import { SourceLinks, TopicLink, workbenchHref } from "../topics/links";
 import { NameInput } from "../topics/TopicInput";
 import {
   Button,
@@ -16,6 +16,7 @@ import {
   useSearchParam,
 } from "../ui";
 import { Entries } from "./Entries";
+import { Progress } from "./Progress";
 import { following, pageHref, stateURL, type Selection } from "./query";
 
 function useSelection(): Selection {
@@ -131,7 +132,7 @@ function Browser({ derivation: { name, stages } }: { derivation: Derivation }) {
 
 export default function StatePage() {
   const name = useParam("derivation");
-  const query = useApi<Derivation>(path`/v1/derivations/${name}`, { refresh: false });
+  const query = useApi<Derivation>(path`/v1/derivations/${name}`);
   const { data } = query;
   return (
     <>
@@ -141,14 +142,21 @@ export default function StatePage() {
         description={
           data && (
             <>
-              The state of the derivation from <TopicLink name={data.topic} /> to <TopicLink name={data.output} />, as
+              The state of the derivation from <SourceLinks derivation={data} /> to <TopicLink name={data.output} />, as
               of its last checkpoints.
             </>
           )
         }
         actions={data && <LinkButton href={workbenchHref("derivation", name, data.topic)}>Edit stages</LinkButton>}
       />
-      <Loaded query={query}>{(derivation) => <Browser derivation={derivation} />}</Loaded>
+      <Loaded query={query}>
+        {(derivation) => (
+          <>
+            <Browser derivation={derivation} />
+            <Progress derivation={derivation} />
+          </>
+        )}
+      </Loaded>
     </>
   );
 }

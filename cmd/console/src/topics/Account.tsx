@@ -1,6 +1,6 @@
 // Shows what became of the input records of a pipeline, view or derivation.
 import { useState } from "react";
-import type { Account, RecordOutcome } from "../api";
+import type { Account, JoinCounts, RecordOutcome } from "../api";
 import { Dialog, formatInt, formatTime, LongText, Notice, plural, Table } from "../ui";
 import "./account.css";
 
@@ -17,6 +17,9 @@ const outcomes = [
 const rowsOf = (account: Account) => outcomes.map(([key, label]) => ({ label, ...account[key] }));
 
 const reasonOf = ({ last_stage, last_reason }: RecordOutcome) => [last_stage, last_reason].filter(Boolean).join(": ");
+
+const joinText = ({ matched, unmatched, late }: JoinCounts) =>
+  `Join: ${formatInt(matched)} matched, ${formatInt(unmatched)} unmatched, ${formatInt(late)} late`;
 
 function lastReason(account: Account): string | undefined {
   const time = (outcome: RecordOutcome) => Date.parse(outcome.last_at ?? "") || 0;
@@ -40,6 +43,7 @@ function Details({ account }: { account: Account }) {
           { header: "Last reason", cell: (row) => <span className="account-reason">{reasonOf(row)}</span> },
         ]}
       />
+      {account.join && <p>{joinText(account.join)}</p>}
       {discarded.records > 0 && (
         <Notice tone={account.problem ? "danger" : "neutral"}>
           Discarded {plural(discarded.records, "record")}, the last at {formatTime(discarded.last_at)}:{" "}
@@ -69,6 +73,7 @@ export function AccountSummary({ name, account }: { name: string; account: Accou
       >
         {text}
       </button>
+      {account.join && <div className="small muted">{joinText(account.join)}</div>}
       {reason && (
         <div className={`small ${account.problem ? "text-danger" : "muted"}`}>
           <LongText limit={120}>{reason}</LongText>

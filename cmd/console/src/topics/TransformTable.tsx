@@ -15,7 +15,7 @@ import {
   type Column,
 } from "../ui";
 import { AccountSummary } from "./Account";
-import { stateHref, TopicLink, workbenchHref } from "./links";
+import { SourceLinks, stateHref, TopicLink, workbenchHref } from "./links";
 import { sourcesOf } from "./sources";
 import { kindLabels, ProblemNotices, type NamedTransform } from "./ProblemNotices";
 import { summarize, type Summary } from "./summary";
@@ -45,14 +45,9 @@ function Status(props: Row) {
 function Destination({ kind, name, transform }: Row) {
   if ("output" in transform)
     return (
-      <>
-        {sourcesOf(transform).map((name) => (
-          <span key={name}>
-            <TopicLink name={name} />{" "}
-          </span>
-        ))}
-        → <TopicLink name={transform.output} />
-      </>
+      <div className={transform.inputs ? "transform-inputs" : "truncate"}>
+        <SourceLinks derivation={transform} /> → <TopicLink name={transform.output} />
+      </div>
     );
   if (kind === "view") return <Link href={path`/topics/${name}/records`}>Read the view</Link>;
   const target = transform.stages?.find((stage) => stage.dead_letter_topic)?.dead_letter_topic;
@@ -101,7 +96,7 @@ export function TransformTable({ rows, derivations, empty }: Props) {
         rowKey={(r) => r.url}
         filter={
           derivations
-            ? (r) => `${r.name} ${r.transform.topic} ${"output" in r.transform ? r.transform.output : ""}`
+            ? ({ name, transform: t }) => [name, ...("output" in t ? [...sourcesOf(t), t.output] : [])].join(" ")
             : undefined
         }
         empty={empty}

@@ -1,5 +1,6 @@
 import { Link } from "wouter";
-import { path, type RecordPosition } from "../api";
+import { path, type Derivation, type RecordPosition } from "../api";
+import { sourcesOf } from "./sources";
 import type { TransformKind } from "./types";
 
 export function TopicLink({ name }: { name: string }) {
@@ -8,6 +9,15 @@ export function TopicLink({ name }: { name: string }) {
       {name}
     </Link>
   );
+}
+
+export function SourceLinks({ derivation }: { derivation: Derivation }) {
+  return sourcesOf(derivation).map((name, i) => (
+    <span key={name}>
+      {i > 0 && ", "}
+      <TopicLink name={name} />
+    </span>
+  ));
 }
 
 /** The records page, with one record opened. */

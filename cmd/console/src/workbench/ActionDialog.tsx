@@ -1,5 +1,5 @@
 import { useState, type ReactNode } from "react";
-import { path, useApi, type Topic } from "../api";
+import { path, useApi, type DerivationInput, type Topic } from "../api";
 import { Checkbox, CodeBlock, ConfirmDialog, Field, FormDialog, Notice } from "../ui";
 import type { Action } from "./action";
 import { commandOf } from "./command";
@@ -17,7 +17,7 @@ const texts = {
   view: ["Save view", "Consumers read the view like a topic. The stages run on each fetch, and nothing is stored."],
   derive: [
     "Save derivation",
-    "The broker continuously runs the topic's records through the stages into another topic.",
+    "The broker continuously runs the source's records through the stages into another topic.",
   ],
   promote: ["Promote", "The candidate becomes the write pipeline for all new records."],
   rollback: ["Roll back", "A rollback applies to new records. Stored records do not change."],
@@ -29,6 +29,8 @@ export interface Intent {
   kind: keyof typeof texts;
   topic: Topic;
   stages: Stage[];
+  /** The inputs of a derivation that has several. The first is `topic`. */
+  inputs?: DerivationInput[];
   /** The output topic of a derivation. */
   output: string;
   /** The pipeline, view or derivation that the action changes; null if the action creates it. */
@@ -76,6 +78,7 @@ export function actionOf(intent: Intent, settings = defaults(intent)): Action {
         stages,
         version,
         name,
+        inputs: intent.inputs,
         output,
         startFrom,
         createOutput: settings.outputExists ? 0 : intent.topic.partitions,

@@ -172,7 +172,7 @@ function Pairs({ field, initial, onChange }: InputProps<FormField & { type: "pai
     <fieldset>
       <legend>{field.label}</legend>
       {rows.map((row, i) => (
-        <div key={i} className="wb-pair">
+        <div key={i} className={columns[1] === "Expression" ? "wb-pair wb-expression" : "wb-pair"}>
           {columns.map((column, c) => (
             <input
               key={column}

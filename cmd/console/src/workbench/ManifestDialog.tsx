@@ -5,11 +5,12 @@ import { defaults, type Intent } from "./ActionDialog";
 import { manifestOf, type Owner } from "./manifest";
 import { nameError, reference } from "./model";
 
-function ownerOf({ kind, topic: { name: topic }, pipeline, output }: Intent, name: string): Owner {
+function ownerOf({ kind, topic: { name: topic }, pipeline, inputs, output }: Intent, name: string): Owner {
   const { start_from, idle_timeout_ms, all_writes } = pipeline ?? {};
   const paused = pipeline?.pause_reason ? undefined : pipeline?.paused; // only a user's pause is a setting
   if (kind === "view") return { kind, name, topic };
-  if (kind === "derive") return { kind: "derivation", name, topic, output, start_from, idle_timeout_ms, paused };
+  const sources = inputs ? { inputs } : { topic };
+  if (kind === "derive") return { kind: "derivation", name, ...sources, output, start_from, idle_timeout_ms, paused };
   return { kind: "pipeline", topic, all_writes };
 }
 

@@ -8,6 +8,7 @@ import { Badge, Button, CodeBlock, Empty, ErrorState, Field, Loading, Notice, to
 import { fetchPipeline, perform, urlOf, type Action } from "./action";
 import { ActionDialog, actionOf, type Intent } from "./ActionDialog";
 import { commandOf } from "./command";
+import { InputFields, useNewInputs } from "./InputFields";
 import {
   checkStages,
   forNewDestination,
@@ -98,6 +99,7 @@ interface BenchProps {
 function Bench({ topic, place, url, pipeline }: BenchProps) {
   const [, setPlace] = useSearchParam("as", "write");
   const [newOutput, setNewOutput] = useSearchParam("output", `${topic.name}-derived`);
+  const [newInputs, setNewInputs] = useNewInputs(topic.name);
   const [draft, setDraft] = useDraft(url);
   /** False if the stages are to be saved as a new view or derivation. */
   const replaces = place === "write" || pipeline?.name !== undefined;
@@ -109,6 +111,7 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
   const [savedWarnings, setSavedWarnings] = useState<string[]>([]);
   const newDerivation = place === "derivation" && !replaces;
   const output = place === "derivation" ? (pipeline?.output ?? newOutput) : undefined;
+  const inputs = newDerivation ? newInputs : pipeline?.inputs;
   const deployedVersion = pipeline?.version ?? 0;
   const stages = draft?.stages ?? pipeline?.candidate?.stages ?? pipeline?.stages ?? noStages;
   // A stage that is added to a derivation that pauses must not discard records either.
@@ -118,19 +121,20 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
   const conflict = replaces && version !== deployedVersion;
 
   const { samples, controls, placeholder } = useSamples(
-    topic.name,
+    inputs?.map((input) => input.topic) ?? [topic.name],
     !pipeline?.name && Boolean(pipeline?.stages.length),
   );
   const input = useMemo(() => {
     const adapted = forPlace(newDerivation ? forNewDestination(stages) : stages, place, proposed);
-    return { topic: topic.name, place, output, stages: adapted, samples, retries };
-  }, [topic.name, place, output, newDerivation, proposed, stages, samples, retries]);
+    return { topic: topic.name, place, inputs, output, stages: adapted, samples, retries };
+  }, [topic.name, place, inputs, output, newDerivation, proposed, stages, samples, retries]);
   const state = usePreview(input);
 
   const intentOf = (kind: Intent["kind"]): Intent => ({
     kind,
     topic,
     stages: input.stages,
+    inputs,
     output: output ?? "",
     pipeline: (replaces && pipeline) || null,
   });
@@ -230,6 +234,12 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
       />
       <div className="wb-columns">
         <div className="wb-stages">
+          {(newDerivation || inputs) && (
+            <InputFields
+              inputs={inputs ?? [{ topic: topic.name }]}
+              onChange={newDerivation ? setNewInputs : undefined}
+            />
+          )}
           {newDerivation && (
             <Field
               label="Write to topic"

@@ -1,4 +1,4 @@
-import { hasStatus, path, request, requestText, send, type Module } from "../api";
+import { hasStatus, path, request, requestText, send, type DerivationInput, type Module } from "../api";
 import { withMember } from "./jsontext";
 import { parsePipeline, scriptText, stagesJSON, type Pipeline, type Place, type Stage } from "./model";
 
@@ -11,7 +11,15 @@ export type Action = { topic: string; version: number } & (
   | { kind: "try"; stages: Stage[]; active: Stage[]; percent?: number }
   | { kind: "promote" | "rollback" | "delete" }
   | { kind: "view"; stages: Stage[]; name: string }
-  | { kind: "derive"; stages: Stage[]; name: string; output: string; createOutput: number; startFrom: string }
+  | {
+      kind: "derive";
+      stages: Stage[];
+      name: string;
+      inputs?: DerivationInput[];
+      output: string;
+      createOutput: number;
+      startFrom: string;
+    }
 );
 
 /** The address of a view or derivation, or of the write pipeline of the topic with that name. */
@@ -49,9 +57,14 @@ export async function perform(action: Action): Promise<Pipeline | null> {
     case "view":
       return change("PUT", urlOf("view", action.name), version, withStages({ topic }));
     case "derive": {
-      const { name, output, createOutput, startFrom } = action;
+      const { name, inputs, output, createOutput, startFrom } = action;
       if (createOutput) await request("/v1/topics", { json: { name: output, partitions: createOutput } });
-      return change("PUT", urlOf("derivation", name), version, withStages({ topic, output, start_from: startFrom }));
+      return change(
+        "PUT",
+        urlOf("derivation", name),
+        version,
+        withStages({ topic, inputs, output, start_from: startFrom }),
+      );
     }
   }
 }

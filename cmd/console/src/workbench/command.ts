@@ -1,3 +1,4 @@
+import type { DerivationInput } from "../api";
 import { quote, wasmill } from "../ui";
 import type { Action } from "./action";
 import { compact } from "./jsontext";
@@ -33,7 +34,8 @@ function actionSteps(action: Action, stages: string[][]): string[] {
     case "view":
       return [wasmill("view create", [action.name], ["--topic", topic, ...condition], stages)];
     case "derive": {
-      const flags = ["--topic", topic, "--output", action.output, "--start-from", action.startFrom, ...condition];
+      const sources = action.inputs?.flatMap((input) => ["--input", inputArgument(input)]) ?? ["--topic", topic];
+      const flags = [...sources, "--output", action.output, "--start-from", action.startFrom, ...condition];
       const create = action.createOutput
         ? [wasmill("topic create", [action.output], ["--partitions", String(action.createOutput)])]
         : [];
@@ -53,6 +55,11 @@ function uploadSteps({ module, source }: Stage): string[] {
   let end = "EOF";
   while (script.includes(end)) end += "_";
   return [`cat > ${quote(file)} <<'${end}'\n${script}${end}`, wasmill("module push", [module, file])];
+}
+
+/** An input as the value of the flag --input. */
+export function inputArgument({ topic, key }: DerivationInput): string {
+  return key ? `${topic}:${key}` : topic;
 }
 
 /** A stage as the value of the flag --stage. */

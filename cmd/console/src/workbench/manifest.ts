@@ -1,21 +1,24 @@
 // Writes a draft in the format of `wasmill apply`. Import it lazily: the YAML library is large.
 import { stringify, type ScalarTag } from "yaml";
+import type { DerivationInput } from "../api";
 import { compact, elements, members } from "./jsontext";
 import { scriptText, type Stage } from "./model";
 
 /** The write pipeline, view or derivation that has the stages. */
-export type Owner = { topic: string } & (
-  | { kind: "pipeline"; all_writes?: boolean }
-  | { kind: "view"; name: string }
+export type Owner =
+  | { kind: "pipeline"; topic: string; all_writes?: boolean }
+  | { kind: "view"; name: string; topic: string }
   | {
       kind: "derivation";
       name: string;
+      /** Absent with inputs. */
+      topic?: string;
+      inputs?: DerivationInput[];
       output: string;
       start_from?: string;
       idle_timeout_ms?: number;
       paused?: boolean;
-    }
-);
+    };
 
 /** A JSON number, true, false or null as it was typed. A JavaScript number would round a long one. */
 class Literal {
@@ -76,6 +79,7 @@ export function manifestOf(
   newTopic?: { name: string; partitions: number },
 ): string {
   const modules = modulesOf(stages);
+  if ("inputs" in owner) owner.inputs = owner.inputs?.map(({ topic, key }) => ({ topic, key: key && escape(key) }));
   const manifest = {
     topics: newTopic && [newTopic],
     modules: modules.length > 0 ? modules : undefined,

@@ -1,6 +1,7 @@
 import {
   stringifyJSON,
   type Candidate as ServedCandidate,
+  type DerivationInput,
   type Stage as ServedStage,
   type StageFailures,
 } from "../api";
@@ -34,6 +35,7 @@ export interface Pipeline {
   name?: string;
   /** Of a derivation. */
   output?: string;
+  inputs?: DerivationInput[];
   start_from?: string;
   idle_timeout_ms?: number;
   paused?: boolean;

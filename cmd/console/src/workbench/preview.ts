@@ -4,12 +4,13 @@ import {
   request,
   stringifyJSON,
   WasmillError,
+  type DerivationInput,
   type DryRunResult as ServedResult,
   type DryRunVerdict as ServedVerdict,
 } from "../api";
 import { withDecodedValues } from "./decode";
 import { checkStages, scriptText, withConfig, type Place, type Stage, type StageError } from "./model";
-import { contentsOf, type Contents, type Sample } from "./samples";
+import { contentsOf, timeOf, type Contents, type Sample } from "./samples";
 
 export const verdicts = ["kept", "changed", "routed", "held", "dropped", "rejected", "failed"] as const;
 export type Verdict = (typeof verdicts)[number];
@@ -49,6 +50,8 @@ export interface Preview {
 export interface PreviewInput {
   topic: string;
   place: Place;
+  /** The inputs of a derivation that has several. */
+  inputs?: DerivationInput[];
   /** The output topic of a derivation. */
   output?: string;
   stages: Stage[];
@@ -121,10 +124,9 @@ export async function runPreview(input: PreviewInput, signal: AbortSignal): Prom
         false,
       );
     }
-    for (const [partition, batch] of takeBatches(outcomes)) {
+    for (const [partition, batch] of takeBatches(outcomes, input.inputs !== undefined)) {
       signal.throwIfAborted();
-      const records = batch.map(({ record }) => record);
-      const result = await dryRun(input, stage, partition, records).catch((error: unknown) => {
+      const result = await dryRun(input, stage, partition, batch).catch((error: unknown) => {
         const refused = error instanceof WasmillError && /^INVALID_(MODULE|PIPELINE)$/.test(error.code);
         throw new PreviewError(index, withoutContext(errorMessage(error)), refused);
       });
@@ -156,22 +158,29 @@ function withoutContext(message: string): string {
   );
 }
 
-/** Takes the records out of the outcomes, by partition. Without records, one empty batch still checks the stage. */
-function takeBatches(outcomes: Outcome[]): Map<number, { outcome: Outcome; record: Contents }[]> {
-  const batches = new Map<number, { outcome: Outcome; record: Contents }[]>();
+type Batch = { outcome: Outcome; record: Contents }[];
+
+/**
+ * Takes the records out of the outcomes, by partition. Without records, one empty batch still checks the stage. The
+ * records of several inputs share their state, so they are `merged` into one batch. It is sorted again for each stage,
+ * because the previous stage can have set the timestamps.
+ */
+function takeBatches(outcomes: Outcome[], merged: boolean): Map<number, Batch> {
+  const batches = new Map<number, Batch>();
   for (const outcome of outcomes) {
-    const { partition } = outcome.sample;
+    const partition = merged ? 0 : outcome.sample.partition;
     const taken = outcome.own.splice(0).map((record) => ({ outcome, record }));
     if (taken.length > 0) batches.set(partition, [...(batches.get(partition) ?? []), ...taken]);
   }
+  if (merged) batches.get(0)?.sort((a, b) => timeOf(a.record) - timeOf(b.record));
   return batches.size > 0 ? batches : batches.set(0, []);
 }
 
 function dryRun(
-  { topic, place, output, stages }: PreviewInput,
+  { topic, place, inputs, output, stages }: PreviewInput,
   stage: Stage,
   partition: number,
-  records: Contents[],
+  batch: Batch,
 ): Promise<DryRunResult> {
   const { source } = stage;
   const { on_error, dead_letter_topic, limits, decode, encode, schema_id, tables } = stage.options;
@@ -182,10 +191,17 @@ function dryRun(
     script: source.kind === "script" ? scriptText(source.script) : undefined,
     plugin: source.kind === "plugin" ? source.plugin : undefined,
   };
+  const records = batch.map(({ outcome, record }) => ({ ...record, partition: outcome.sample.partition }));
+  const sources = {
+    topic,
+    partition,
+    inputs,
+    record_topics: inputs && batch.map(({ outcome }) => outcome.sample.topic),
+  };
   return request(path`/v1/modules/${stage.module}/dry-run`, {
     query: { version: source.kind === "module" ? source.version : undefined },
     headers: { "Content-Type": "application/json" },
-    body: withConfig({ topic, partition, place, output, position, ...settings, text: true, ...draft, records }, stage),
+    body: withConfig({ ...sources, place, output, position, ...settings, text: true, ...draft, records }, stage),
   });
 }
 

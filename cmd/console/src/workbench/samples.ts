@@ -11,6 +11,8 @@ export interface Contents extends KeyValue {
 
 export interface Sample {
   label: string;
+  /** Present if there are several inputs. */
+  topic?: string;
   partition: number;
   record: Contents;
 }
@@ -70,6 +72,23 @@ async function newest(topic: string, p: PartitionState, count: number): Promise<
     );
     if (records.length > 0 || atStart) return records;
   }
+}
+
+/** The timestamp of a record in Unix milliseconds. */
+export function timeOf({ timestamp }: Contents): number {
+  return typeof timestamp === "string" ? Date.parse(timestamp) : Number(timestamp);
+}
+
+/** Merges the samples of several topics in time order. `each` has those of each topic. */
+export function mergeSamples(topics: string[], each: Samples[]): Samples {
+  if (each.length === 1 && each[0]) return each[0];
+  const samples = each.flatMap(({ samples }, i) =>
+    samples.map((sample) => ({ ...sample, topic: topics[i], label: `${topics[i]} ${sample.label}` })),
+  );
+  return {
+    samples: samples.sort((a, b) => timeOf(a.record) - timeOf(b.record)),
+    omissions: each.flatMap(({ omissions }, i) => omissions.map((text) => `${topics[i]}: ${text}`)),
+  };
 }
 
 const maxTypedSamples = 100;

@@ -1,27 +1,34 @@
 import { useQuery } from "@tanstack/react-query";
 import { RefreshCw } from "lucide-react";
 import { useMemo, useState } from "react";
-import { Button, Empty, ErrorState, Loading, useSearchParam } from "../ui";
-import { loadSamples, typedSamples, type Samples } from "./samples";
+import { Button, Empty, ErrorState, Field, Loading, useSearchParam } from "../ui";
+import { loadSamples, mergeSamples, typedSamples, type Samples } from "./samples";
 
 const counts = ["20", "50", "100"];
 const none: Samples = { samples: [], omissions: [] };
 
 /** The input of the preview, with the controls that select it and a placeholder for when there is none. */
-export function useSamples(topic: string, transformed: boolean) {
+export function useSamples(topics: string[], transformed: boolean) {
   const [source, setSource] = useSearchParam("samples", "20");
-  const [text, setText] = useState("");
+  const [texts, setTexts] = useState(new Map<string, string>());
   const [timestamp] = useState(() => new Date().toISOString());
   const typed = source === "custom";
   const count = counts.includes(source) ? Number(source) : 20;
   const query = useQuery({
-    queryKey: ["workbench samples", topic, count],
-    queryFn: () => loadSamples(topic, count),
+    queryKey: ["workbench samples", topics, count],
+    queryFn: async () =>
+      mergeSamples(topics, await Promise.all(topics.map((topic) => loadSamples(topic, count / topics.length)))),
     enabled: !typed,
     refetchOnWindowFocus: false,
     structuralSharing: false,
   });
-  const custom = useMemo(() => typedSamples(text, timestamp), [text, timestamp]);
+  const names = topics.join(); // unlike the array, it is equal between renders
+  const custom = useMemo(() => {
+    const all = names.split(",");
+    const each = all.map((topic) => typedSamples(texts.get(topic) ?? "", timestamp));
+    return mergeSamples(all, each);
+  }, [names, texts, timestamp]);
+  const several = topics.length > 1;
   const { samples, omissions } = typed ? custom : (query.data ?? none);
   const notes =
     transformed && !typed
@@ -45,16 +52,27 @@ export function useSamples(topic: string, transformed: boolean) {
           </Button>
         )}
       </div>
-      {typed && (
-        <textarea
-          aria-label="Sample values"
-          placeholder="One value per line"
-          rows={4}
-          spellCheck={false}
-          value={text}
-          onChange={(e) => setText(e.target.value)}
-        />
-      )}
+      {typed &&
+        topics.map((topic) => {
+          const values = (
+            <textarea
+              aria-label={several ? undefined : "Sample values"}
+              placeholder="One value per line"
+              rows={several ? 2 : 4}
+              spellCheck={false}
+              value={texts.get(topic) ?? ""}
+              onChange={(e) => setTexts(new Map(texts).set(topic, e.target.value))}
+              key={topic}
+            />
+          );
+          return several ? (
+            <Field key={topic} label={`Sample values of ${topic}`}>
+              {values}
+            </Field>
+          ) : (
+            values
+          );
+        })}
       {notes.length > 0 && <p className="muted small">{notes.join(" ")}</p>}
     </>
   );
