@@ -14,6 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/remedy"
+	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -128,6 +129,9 @@ func (svc *Derivations) prepareInputs(ctx context.Context, c *metadata.PutDeriva
 	for _, in := range c.Inputs {
 		if err := svc.Transforms.checkUserTopic(ctx, in.Topic); err != nil {
 			return err
+		}
+		if err := shuffle.CheckKey(in); err != nil {
+			return errcode.New(errcode.InvalidPipeline, "derivation %s: %w", c.Name, err)
 		}
 	}
 	return nil

@@ -27,7 +27,7 @@ type fault struct {
 
 // checkStages returns the findings about spec.Stages, each of which begins with the noun and the stage's number.
 func (k *check) checkStages(ctx context.Context, spec transform.Spec, sample []batch, noun string) (found []string) {
-	sample = k.decodable(ctx, spec.Stages, sample)
+	sample = k.decodable(ctx, spec, sample)
 	if convertsInput(spec.Place, spec.Stages) { // the stored values are its output
 		sample = slices.Clone(sample)
 		for i := range sample {
@@ -68,8 +68,9 @@ func (k *check) explain(err error) string {
 func clip(text string) string { return fmt.Sprintf("%.300s", strings.ToValidUTF8(text, "\uFFFD")) }
 
 // decodable removes the records whose schemas a decoding stage would reveal to a caller that may not read them.
-func (k *check) decodable(ctx context.Context, stages []metadata.Stage, sample []batch) (kept []batch) {
-	if k.Caller.SeesAll(ctx) || !slices.ContainsFunc(stages, func(s metadata.Stage) bool { return s.Decodes() }) {
+func (k *check) decodable(ctx context.Context, spec transform.Spec, sample []batch) (kept []batch) {
+	mayJoin := len(spec.Inputs) > 0 // a join always decodes
+	if k.Caller.SeesAll(ctx) || !mayJoin && !slices.ContainsFunc(spec.Stages, func(s metadata.Stage) bool { return s.Decodes() }) {
 		return sample
 	}
 	for i := range sample {

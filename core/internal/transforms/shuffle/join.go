@@ -26,15 +26,20 @@ func CheckInputs(stages []Stage, inputs []metadata.Input) error {
 		return errors.New("join must be the first stage that keeps state, and the only join; use two derivations")
 	}
 	for _, in := range inputs {
-		if in.Key == "" {
-			continue
-		}
-		if at < 0 {
+		if in.Key != "" && at < 0 {
 			return fmt.Errorf("input %s has a key, which only the plugin join uses; remove it, or add that stage", in.Topic)
 		}
-		if selector, err := NewSelector(in.Key); err != nil || selector.readings == nil {
-			return fmt.Errorf("the key of input %s must be key or a field such as value.id, not %.255q", in.Topic, in.Key)
-		}
+	}
+	return nil
+}
+
+// CheckKey refuses an input whose key a join cannot use.
+func CheckKey(in metadata.Input) error {
+	if in.Key == "" {
+		return nil
+	}
+	if selector, err := NewSelector(in.Key); err != nil || selector.readings == nil {
+		return fmt.Errorf("the key of input %s must be key or a field such as value.id, not %.255q", in.Topic, in.Key)
 	}
 	return nil
 }
