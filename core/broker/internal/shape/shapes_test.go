@@ -43,7 +43,7 @@ func TestShapesAreWhole(t *testing.T) {
 		{*View(&metadata.View{Name: "v", Topic: "t", Version: 1, Stages: stages, UpdatedAt: at}), []string{"Error", "Failures", "Stats", "Warnings", "Account"}},
 		{Derivation(&metadata.Derivation{
 			ID: 1, Name: "d", Topic: "t", Output: "o", StartFrom: "latest", Version: 1, Paused: true, Stages: stages, UpdatedAt: at,
-			IdleTimeoutMS: 1, Halted: "it loops",
+			IdleTimeoutMS: 1, Halted: "it loops", Inputs: []metadata.Input{{Topic: "t"}, {Topic: "u"}},
 		}), []string{"Progress", "Failures", "Stats", "Warnings", "Account", "Repartition", "SplitGroups", "PausedRecord", "DiscardedRecord", "FailingSince"}},
 		{Stages(stages)[0], nil},
 	} {
