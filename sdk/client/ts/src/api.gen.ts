@@ -958,6 +958,10 @@ export interface DryRunRequest {
   schema_id?: number | null;
   /** As in a stage. */
   tables?: string[] | null;
+  /** The inputs of a derivation that has several; place must be derivation. The records then have their indexes as offsets, can name their own partitions, and share one state. */
+  inputs?: DerivationInput[] | null;
+  /** With inputs: the topic of each record, in the order of the records. */
+  record_topics?: string[] | null;
 }
 
 /** DryRunResult is the response to a dry run. */
