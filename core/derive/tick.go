@@ -82,7 +82,9 @@ func (t *task) alarm() <-chan time.Time {
 func (t *task) tick(ctx context.Context) error {
 	k, stages := &t.ticker, t.stages()
 	k.wake = time.Time{}
-	if len(stages) == 0 || !hasWatermarks(t.Loader.Image()) || !t.plan.Held && t.meta.IdleTimeoutMS <= 0 {
+	onlyRecords := !t.plan.Held && t.meta.IdleTimeoutMS <= 0 // advance stream time
+	overdue := slices.ContainsFunc(stages, isOverdue)
+	if len(stages) == 0 || !hasWatermarks(t.Loader.Image()) || onlyRecords && !overdue {
 		k.waitingFor = "a later record"
 		return nil
 	}
@@ -96,7 +98,7 @@ func (t *task) tick(ctx context.Context) error {
 	}
 	if k.wake = k.checked.Add(watchEvery); !timers {
 		k.wake = k.checked.Add(tickEvery)
-	} else if slices.ContainsFunc(stages, isOverdue) {
+	} else if overdue {
 		k.wake = k.checked
 	}
 	if time.Now().Before(k.wake) {
@@ -104,6 +106,9 @@ func (t *task) tick(ctx context.Context) error {
 	}
 	tick, now := t.nextTick(ctx), time.Now()
 	k.checked, k.wake = now, now.Add(watchEvery)
+	if onlyRecords { // the tick only fires the timers that are due
+		tick.Tick = state.Tick{Watermark: streamtime.Unknown}
+	}
 	if idleAt := t.lane.lastRecord.Add(idleTimeout(t.meta)); !t.plan.Held && idleAt.After(k.wake) {
 		k.wake = idleAt
 	}

@@ -92,23 +92,23 @@ func TestAggregateIsExactAcrossPartitions(t *testing.T) {
 	awaitResults(t, c, "top", top...)
 }
 
-// The results of the window exceed what one run may produce once split has made a record of each entry.
-func TestSplitGetsAllResultsOfALargeWindow(t *testing.T) {
+// The windows close together. Their results exceed what one run may produce once split has made a record of each entry.
+func TestSplitGetsAllResultsOfManyWindows(t *testing.T) {
 	t.Parallel()
-	const keys, entries = 300, 900
+	const windows = 750
 	b := harness.Start(t, harness.Options{})
 	c := b.Client(t)
 	pushPlugins(t, c, "aggregate", "split")
 	topic(t, c, "bids", 1)
-	aggregateInto(t, b, "bids", "best", `split,config={"field":"a"}`,
-		`aggregate,config={"size":"1m","top_records":1000,"rank_by":"value.p"}`, `split,config={"field":"top"}`)
-	value := must(json.Marshal(`{"a":[` + strings.Repeat(`{"p":1},`, entries-1) + `{"p":1}]}`))(t)
+	aggregateInto(t, b, "bids", "best",
+		`aggregate,config={"sliding":"1m","grace":"1m","top_records":1000,"rank_by":"value.p"}`, `split,config={"field":"top"}`)
+	start := time.Now().Add(-time.Hour).UnixMilli()
 	var bids []string
-	for key := range keys + 1 {
-		bids = append(bids, fmt.Sprintf(`{"key":"%d","timestamp":%d,"value":%s}`, key, 1+key/keys*60_000, value))
+	for i := range int64(windows + 1) {
+		bids = append(bids, fmt.Sprintf(`{"key":"k","timestamp":%d,"value":"{\"p\":1}"}`, start+i+i/windows*300_000))
 	}
 	cliOutput(t, b, "produce", "bids", "--format", "ndjson", "--file", inputFile(t, bids...))
-	awaitEnd(t, c, "best", 0, keys*entries)
+	awaitEnd(t, c, "best", 0, windows*(windows+1)/2)
 }
 
 func TestAggregatePausesAtAResultThatOthersDependOn(t *testing.T) {
