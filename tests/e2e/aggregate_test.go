@@ -94,6 +94,9 @@ func TestAggregateIsExactAcrossPartitions(t *testing.T) {
 
 // The windows close together. Their results exceed what one run may produce once split has made a record of each entry.
 func TestSplitGetsAllResultsOfManyWindows(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	const windows = 750
 	b := harness.Start(t, harness.Options{})
