@@ -65,7 +65,8 @@ DIST_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd6
 .PHONY: help build dist deploy-test plugins test test-full test-race api-check sdk-test client-test install-test docs-test interop-test \
 	generate console console-test kafka-test memory-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults kafka-faults upgrades setups mutate cross vuln \
 	bench compare peers results demo cluster-demo check ci ci-full ci-test ci-race ci-kafka ci-kafka-faults ci-slow ci-crash ci-fuzz \
-	ci-sdk ci-cross test-binary librdkafka seaweedfs iceberg-tools iceberg-test iceberg-bench lint-types tools clean
+	ci-sdk ci-cross test-binary librdkafka seaweedfs iceberg-tools iceberg-test iceberg-bench nexmark-tools nexmark-test \
+	lint-types tools clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -108,6 +109,9 @@ seaweedfs:
 
 iceberg-tools: seaweedfs
 	tests/iceberg/install.sh $(TOOLS)/iceberg-test
+
+nexmark-tools:
+	benchmarks/nexmark/install.sh $(TOOLS)/nexmark
 
 test-race: ## test-full with the race detector; needs a C compiler
 	$(RACE_ENV) $(GO) test -vet=off -race -timeout 30m $(TESTFLAGS) $(PACKAGES)
@@ -156,6 +160,9 @@ s3-test: test-binary seaweedfs ## test backups and tiered storage against Seawee
 
 iceberg-test: test-binary iceberg-tools ## test the Iceberg sink with PyIceberg and DuckDB; needs a JDK, Maven, Python and micromamba
 	$(WITH_BINARY) $(ICEBERG) $(GOTEST) -count=1 -timeout 20m $(TESTFLAGS) ./tests/iceberg
+
+nexmark-test: test-binary nexmark-tools ## compare the results of the Nexmark queries with DuckDB's; needs Cargo and Python
+	$(WITH_BINARY) WASMILL_TEST_NEXMARK_TOOLS=$(TOOLS)/nexmark $(GOTEST) -count=1 -timeout 40m $(TESTFLAGS) ./benchmarks/nexmark
 
 race: ## every test under the race detector, three times over, in a random order
 	for round in 1 2 3; do $(RACE_ENV) $(GO) test -race -count=1 -shuffle=on -timeout 40m ./... || exit; done

@@ -1,0 +1,14 @@
+#!/bin/sh
+# Installs the event generator and DuckDB in the directory given as the argument. It needs Cargo and Python.
+set -eu
+mkdir -p "$1"
+tools=$(cd "$1" && pwd)
+cd "$(dirname "$0")"
+
+cargo build --quiet --locked --release --manifest-path generator/Cargo.toml --target-dir "$tools/generator"
+if ! cmp -s duckdb/requirements.txt "$tools/python.pins"; then
+    rm -rf "$tools/python" "$tools/python.pins"
+    python3 -m venv "$tools/python"
+    "$tools/python/bin/pip" --quiet --disable-pip-version-check install --requirement duckdb/requirements.txt
+    cp duckdb/requirements.txt "$tools/python.pins"
+fi

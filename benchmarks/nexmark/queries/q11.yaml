@@ -1,0 +1,23 @@
+# User sessions: the number of bids in each session of a bidder.
+topics:
+  - {name: q11, partitions: "${partitions:-1}", config: {retention.ms: -1}}
+
+derivations:
+  - name: q11
+    topic: bids
+    output: q11
+    idle_timeout_ms: -1
+    stages:
+      - module: compute
+        config:
+          value:
+            bidder: value.bidder
+      # In Flink, bids that are exactly ten seconds apart share a session.
+      - {module: aggregate, config: {by: value.bidder, gap: 10001ms}}
+      - module: compute
+        config:
+          value:
+            bidder: number(key)
+            bid_count: value.count
+            starttime: value.start
+            endtime: value.end - 1

@@ -1,0 +1,32 @@
+# Auction statistics: the bids and prices of each auction and day.
+topics:
+  - {name: q17, partitions: "${partitions:-1}", config: {retention.ms: -1}}
+
+derivations:
+  - name: q17
+    topic: bids
+    output: q17
+    idle_timeout_ms: -1
+    stages:
+      - module: compute
+        config:
+          value:
+            auction: value.auction
+            price: value.price
+            rank1: if(value.price < 10000, 1, 0)
+            rank2: if(value.price >= 10000 and value.price < 1000000, 1, 0)
+            rank3: if(value.price >= 1000000, 1, 0)
+      - {module: aggregate, config: {by: value.auction, size: 1d, fields: [price, rank1, rank2, rank3]}}
+      - module: compute
+        config:
+          value:
+            auction: number(key)
+            day: formatTime(value.start, '%Y-%m-%d')
+            total_bids: value.count
+            rank1_bids: value.fields.rank1.sum
+            rank2_bids: value.fields.rank2.sum
+            rank3_bids: value.fields.rank3.sum
+            min_price: value.fields.price.min
+            max_price: value.fields.price.max
+            avg_price: floor(value.fields.price.avg)
+            sum_price: value.fields.price.sum

@@ -1,0 +1,41 @@
+# Average price for a category: the mean of the winning bids.
+topics:
+  - {name: q4-winners, partitions: "${partitions:-1}", config: {retention.ms: -1}}
+  - {name: q4, partitions: "${partitions:-1}", config: {retention.ms: -1}}
+
+derivations:
+  - name: q4-winners
+    inputs:
+      - {topic: auctions, key: value.id}
+      - {topic: bids, key: value.auction}
+    output: q4-winners
+    idle_timeout_ms: -1
+    stages:
+      - {module: compute, config: {remove: [item_name, description, channel, url, extra]}}
+      - {module: join, config: {after: 20s}}
+      - module: filter
+        config:
+          keep: value.bids.date_time <= value.auctions.expires
+      - module: compute
+        config:
+          value:
+            category: value.auctions.category
+            price: value.bids.price
+      # The bids of an auction are less than 20 seconds apart, so they form one session.
+      - {module: aggregate, config: {gap: 20s, fields: [price], first: [category]}}
+      - module: compute
+        config:
+          value:
+            category: value.first.category
+            price: value.fields.price.max
+  - name: q4
+    topic: q4-winners
+    output: q4
+    idle_timeout_ms: -1
+    stages:
+      - {module: aggregate, config: {by: value.category, size: 7d, fields: [price]}}
+      - module: compute
+        config:
+          value:
+            category: number(key)
+            price: floor(value.fields.price.avg)

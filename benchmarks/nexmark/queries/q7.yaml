@@ -1,0 +1,13 @@
+# Highest bid: the bids with the highest price of each ten seconds. Bids have no key, so they form one group.
+topics:
+  - {name: q7, partitions: "${partitions:-1}", config: {retention.ms: -1}}
+
+derivations:
+  - name: q7
+    topic: bids
+    output: q7
+    idle_timeout_ms: -1
+    stages:
+      - {module: compute, config: {remove: [channel, url]}}
+      - {module: aggregate, config: {size: 10s, top_records: 1, ties: true, rank_by: value.price}}
+      - {module: split, config: {field: top}}
