@@ -11,6 +11,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"github.com/wasmill/wasmill/benchmarks/internal/thirdparty"
 )
 
 // The Kafka clients that the Python and TypeScript clients are measured against. crc32c is kafka-python's optional
@@ -30,11 +32,11 @@ var languages = map[string]func(ctx context.Context, tools string) (*exec.Cmd, e
 func pythonDriver(ctx context.Context, tools string) (*exec.Cmd, error) {
 	venv := filepath.Join(tools, "peers-python")
 	python := filepath.Join(venv, "bin", "python")
-	if err := run(exec.CommandContext(ctx, "python3", "-m", "venv", venv)); err != nil {
+	if err := thirdparty.Run(exec.CommandContext(ctx, "python3", "-m", "venv", venv)); err != nil {
 		return nil, err
 	}
 	return exec.CommandContext(ctx, python, "benchmarks/peers/clients/driver.py"),
-		run(exec.CommandContext(ctx, python, "-m", "pip", "install", "--editable", "sdk/client/python",
+		thirdparty.Run(exec.CommandContext(ctx, python, "-m", "pip", "install", "--editable", "sdk/client/python",
 			"kafka-python=="+kafkaPythonVersion, "crc32c=="+crc32cVersion))
 }
 
@@ -43,10 +45,10 @@ func nodeDriver(ctx context.Context, tools string) (*exec.Cmd, error) {
 	driver := exec.CommandContext(ctx, "node", "benchmarks/peers/clients/driver.mjs")
 	driver.Env = append(os.Environ(), "NODE_PATH="+filepath.Join(dir, "node_modules"))
 	return driver, errors.Join(
-		install(dir, func(part string) error {
-			return run(exec.CommandContext(ctx, "npm", "install", "--prefix", part, "kafkajs@"+kafkaJSVersion))
+		thirdparty.Install(dir, func(part string) error {
+			return thirdparty.Run(exec.CommandContext(ctx, "npm", "install", "--prefix", part, "kafkajs@"+kafkaJSVersion))
 		}),
-		run(exec.CommandContext(ctx, "npm", "--prefix", "sdk/client/ts", "run", "prepare")))
+		thirdparty.Run(exec.CommandContext(ctx, "npm", "--prefix", "sdk/client/ts", "run", "prepare")))
 }
 
 // driver is a process that runs the clients of one language. It stays alive between turns, so that its code stays
@@ -123,7 +125,7 @@ func (d *driver) turn(w workload, p peer, t topic, seconds float64) (sample, err
 	case *wasmill:
 		turn["product"], turn["server"] = "wasmill", p.URL
 	case *kafka:
-		turn["product"], turn["server"] = "kafka", p.nodes[0].address
+		turn["product"], turn["server"] = "kafka", p.nodes[0].Address
 	}
 	before := usageOf(p.pids(t))
 	if err := json.NewEncoder(d.turns).Encode(turn); err != nil {

@@ -149,8 +149,8 @@ func (k *kafka) deploy(ctx context.Context, j job, input topic, d *deployment) e
 	if err := d.createTable(ctx, k, admin, j, input); err != nil {
 		return err
 	}
-	state := filepath.Join(filepath.Dir(k.nodes[0].data), "streams-"+j.name)
-	args := append([]string{j.streams, k.nodes[0].address, state, input.name}, d.outputs...)
+	state := filepath.Join(filepath.Dir(k.nodes[0].Data), "streams-"+j.name)
+	args := append([]string{j.streams, k.nodes[0].Address, state, input.name}, d.outputs...)
 	if j.schema != "" {
 		args = append(args, j.schema)
 	}
@@ -158,7 +158,7 @@ func (k *kafka) deploy(ctx context.Context, j job, input topic, d *deployment) e
 	if err != nil {
 		return err
 	}
-	d.pids = append(d.pids, app.cmd.Process.Pid)
-	d.undo = append(d.undo, func(context.Context) error { return app.stop() })
+	d.pids = append(d.pids, app.Pid())
+	d.undo = append(d.undo, func(context.Context) error { return app.Stop() })
 	return nil
 }

@@ -3,129 +3,49 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sync/errgroup"
+
+	"github.com/wasmill/wasmill/benchmarks/internal/thirdparty"
 )
 
 type kafka struct {
-	nodes []*server
+	nodes []*thirdparty.Server
 	seeds kgo.Opt
 	admin *kgo.Client
 	tools string
 }
 
-// kafkaHeap and the collector's settings are those of Kafka's own start script.
-var kafkaHeap = []string{
-	"-Xms1G", "-Xmx1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
-	"-XX:+ExplicitGCInvokesConcurrent", "-Djava.awt.headless=true", "-Dlog4j2.level=WARN",
-}
-
-// startKafka runs brokers that are their own controllers, with Kafka's defaults.
 func startKafka(ctx context.Context, dir, tools string, brokers int) (peer, error) {
-	java, err := need("java", "default-jre-headless")
+	nodes, err := thirdparty.StartKafka(ctx, dir, tools, brokers)
 	if err != nil {
 		return nil, err
 	}
-	jars, err := installKafka(ctx, tools)
-	if err != nil {
-		return nil, err
+	var addresses []string
+	for _, n := range nodes {
+		addresses = append(addresses, n.Address)
 	}
-	addresses, err := freeAddresses(brokers)
-	if err != nil {
-		return nil, err
-	}
-	controllers, err := freeAddresses(brokers)
-	if err != nil {
-		return nil, err
-	}
-	var voters []string
-	for n, c := range controllers {
-		voters = append(voters, fmt.Sprintf("%d@%s", n+1, c))
-	}
-	k := &kafka{seeds: kgo.SeedBrokers(addresses...), nodes: make([]*server, brokers), tools: tools}
-	var all errgroup.Group // a broker listens only when the controllers have a majority
-	for n := range brokers {
-		node := kafkaNode{
-			id: n + 1, copies: min(brokers, 3), java: java, jars: jars, data: filepath.Join(dir, fmt.Sprintf("kafka-%d", n+1)),
-			address: addresses[n], controller: controllers[n], voters: strings.Join(voters, ","),
-		}
-		all.Go(func() (err error) {
-			k.nodes[n], err = node.start(ctx)
-			return err
-		})
-	}
-	if err := all.Wait(); err != nil {
-		return nil, err
-	}
+	k := &kafka{seeds: kgo.SeedBrokers(addresses...), nodes: nodes, tools: tools}
 	k.admin, err = kgo.NewClient(k.seeds)
 	return k, err
 }
 
-// kafkaNode is a broker that is to start.
-type kafkaNode struct {
-	id, copies          int
-	java, jars, data    string
-	address, controller string
-	voters              string
-}
-
-func (n kafkaNode) start(ctx context.Context) (*server, error) {
-	if err := os.Mkdir(n.data, 0o700); err != nil {
-		return nil, err
-	}
-	properties := n.data + ".properties"
-	if err := os.WriteFile(properties, n.properties(), 0o600); err != nil {
-		return nil, err
-	}
-	command := func(class string, args ...string) []string {
-		return append(append(append([]string{}, kafkaHeap...), "-cp", filepath.Join(n.jars, "*"), class), args...)
-	}
-	const cluster = "d2FzbWlsbC1wZWVycy0xMg" // any 16 bytes
-	if err := run(exec.CommandContext(ctx, n.java, command("kafka.tools.StorageTool", "format", "--cluster-id", cluster, "--config", properties)...)); err != nil {
-		return nil, fmt.Errorf("format Kafka's storage: %w", err)
-	}
-	return serve(ctx, n.data, n.address, n.java, command("kafka.Kafka", properties)...)
-}
-
-func (n kafkaNode) properties() []byte {
-	return []byte(strings.Join([]string{
-		"process.roles=broker,controller",
-		fmt.Sprintf("node.id=%d", n.id),
-		"controller.quorum.voters=" + n.voters,
-		"listeners=PLAINTEXT://" + n.address + ",CONTROLLER://" + n.controller,
-		"controller.listener.names=CONTROLLER",
-		"log.dirs=" + n.data,
-		fmt.Sprintf("default.replication.factor=%d", n.copies), // of the changelogs of Streams
-		fmt.Sprintf("offsets.topic.replication.factor=%d", n.copies),
-		fmt.Sprintf("transaction.state.log.replication.factor=%d", n.copies),
-		fmt.Sprintf("transaction.state.log.min.isr=%d", n.copies/2+1),
-		"group.initial.rebalance.delay.ms=0",
-		"auto.create.topics.enable=false",
-	}, "\n"))
-}
-
-func (k *kafka) name() string { return "Kafka " + kafkaVersion }
+func (k *kafka) name() string { return "Kafka " + thirdparty.KafkaVersion }
 
 func (k *kafka) pids(topic) (pids []int) {
 	for _, n := range k.nodes {
-		pids = append(pids, n.cmd.Process.Pid)
+		pids = append(pids, n.Pid())
 	}
 	return pids
 }
 
 func (k *kafka) stop() error {
 	k.admin.Close()
-	return stopAll(k.nodes)
+	return thirdparty.StopAll(k.nodes)
 }
 
 // leader is the address of the broker that leads a partition.
@@ -140,10 +60,10 @@ func (k *kafka) leader(ctx context.Context, t topic, partition int) (string, err
 	}
 	for _, p := range res.Topics[0].Partitions {
 		if p.Partition == int32(partition) && p.Leader > 0 {
-			return k.nodes[p.Leader-1].address, nil
+			return k.nodes[p.Leader-1].Address, nil
 		}
 	}
-	return k.nodes[0].address, nil // not known yet: that one says so
+	return k.nodes[0].Address, nil // not known yet: that one says so
 }
 
 func (k *kafka) create(ctx context.Context, t topic) error {

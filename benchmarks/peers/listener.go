@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/wasmill/wasmill/benchmarks/internal/thirdparty"
 )
 
 // listener is Wasmill under the load that Kafka gets. Only its topics are managed over HTTP.
@@ -27,7 +29,7 @@ func startListener(ctx context.Context, dir, binary string, brokers int) (peer, 
 	k := &kafka{}
 	var addresses []string
 	for _, b := range w.cluster.Brokers {
-		k.nodes, addresses = append(k.nodes, &server{address: b.Kafka}), append(addresses, b.Kafka)
+		k.nodes, addresses = append(k.nodes, &thirdparty.Server{Address: b.Kafka}), append(addresses, b.Kafka)
 	}
 	k.seeds = kgo.SeedBrokers(addresses...)
 	if k.admin, err = kgo.NewClient(k.seeds); err != nil {

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/wasmill/wasmill/benchmarks/internal/thirdparty"
 	"github.com/wasmill/wasmill/core/api"
 )
 
@@ -40,7 +41,7 @@ func startLink(ctx context.Context, w *wasmill, source *kafka, flush string) (c 
 	if err := source.create(ctx, t); err != nil {
 		return c, err
 	}
-	spec := api.LinkSpec{From: api.KafkaConnection{Brokers: []string{source.nodes[0].address}}, Topics: []string{t.name}}
+	spec := api.LinkSpec{From: api.KafkaConnection{Brokers: []string{source.nodes[0].Address}}, Topics: []string{t.name}}
 	if _, err := w.Client.Links().Put(ctx, flush, spec); err != nil {
 		return c, err
 	}
@@ -53,9 +54,9 @@ func startLink(ctx context.Context, w *wasmill, source *kafka, flush string) (c 
 
 // startMirrorMaker mirrors a topic to a second Kafka broker, with one task per partition and large batches.
 func startMirrorMaker(ctx context.Context, dir string, source *kafka, t topic) (_ copier, stop func() error, _ error) {
-	java, err := need("java", "default-jre-headless")
+	java, err := thirdparty.Need("java", "default-jre-headless")
 	jars := filepath.Join(source.tools, "mirror-maker-"+mirrorVersion)
-	if err = errors.Join(err, installJars(ctx, jars, mirrorPOM), os.Mkdir(dir, 0o700)); err != nil {
+	if err = errors.Join(err, thirdparty.InstallJars(ctx, jars, mirrorPOM), os.Mkdir(dir, 0o700)); err != nil {
 		return copier{}, nil, err
 	}
 	started, err := startKafka(ctx, dir, source.tools, 1)
@@ -64,7 +65,7 @@ func startMirrorMaker(ctx context.Context, dir string, source *kafka, t topic) (
 	}
 	target, properties := started.(*kafka), filepath.Join(dir, "mm2.properties")
 	settings := []string{
-		"clusters = old, new", "old.bootstrap.servers = " + source.nodes[0].address, "new.bootstrap.servers = " + target.nodes[0].address,
+		"clusters = old, new", "old.bootstrap.servers = " + source.nodes[0].Address, "new.bootstrap.servers = " + target.nodes[0].Address,
 		"old->new.enabled = true", "old->new.topics = " + t.name, "tasks.max = " + strconv.Itoa(t.partitions),
 		"replication.policy.class = org.apache.kafka.connect.mirror.IdentityReplicationPolicy",
 		"emit.heartbeats.enabled = false", "emit.checkpoints.enabled = false", "sync.topic.acls.enabled = false",
@@ -76,9 +77,9 @@ func startMirrorMaker(ctx context.Context, dir string, source *kafka, t topic) (
 	for _, internal := range []string{"", "offset-syncs.topic.", "offset.storage.", "status.storage.", "config.storage."} {
 		settings = append(settings, internal+"replication.factor = 1")
 	}
-	var maker *server
+	var maker *thirdparty.Server
 	if err = os.WriteFile(properties, []byte(strings.Join(settings, "\n")), 0o600); err == nil {
-		maker, err = spawn(ctx, filepath.Join(dir, "mirror-maker"), java, append(mirrorJVM[:len(mirrorJVM):len(mirrorJVM)],
+		maker, err = thirdparty.Spawn(ctx, filepath.Join(dir, "mirror-maker"), java, append(mirrorJVM[:len(mirrorJVM):len(mirrorJVM)],
 			"-cp", filepath.Join(jars, "*"), "org.apache.kafka.connect.mirror.MirrorMaker", properties, "--clusters", "new")...)
 	}
 	if err != nil {
@@ -86,6 +87,6 @@ func startMirrorMaker(ctx context.Context, dir string, source *kafka, t topic) (
 	}
 	return copier{
 		name:  fmt.Sprintf("MirrorMaker %s to %s, no fsync, at least once", mirrorVersion, target.name()),
-		topic: t, pid: maker.cmd.Process.Pid, others: target.pids(t), target: target,
-	}, func() error { return errors.Join(maker.stop(), target.stop()) }, nil
+		topic: t, pid: maker.Pid(), others: target.pids(t), target: target,
+	}, func() error { return errors.Join(maker.Stop(), target.stop()) }, nil
 }

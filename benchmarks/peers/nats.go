@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -12,7 +13,21 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/wasmill/wasmill/benchmarks/internal/thirdparty"
 )
+
+const natsVersion = "v2.15.2"
+
+// installNATS builds nats-server, once, and returns its path.
+func installNATS(ctx context.Context, tools string) (string, error) {
+	dir := filepath.Join(tools, "nats-server-"+natsVersion)
+	return filepath.Join(dir, "nats-server"), thirdparty.Install(dir, func(part string) error {
+		cmd := exec.CommandContext(ctx, "go", "install", "github.com/nats-io/nats-server/v2@"+natsVersion)
+		cmd.Env = append(os.Environ(), "GOBIN="+part)
+		return thirdparty.Run(cmd)
+	})
+}
 
 // natsPeer is two clusters, as a server and not a stream says when data is synced: one by its defaults, every two
 // minutes, the other before each acknowledgement.
@@ -22,7 +37,7 @@ type natsPeer struct {
 
 // natsCluster is one server, or several that keep copies.
 type natsCluster struct {
-	servers []*server // named 1, 2 ...
+	servers []*thirdparty.Server // named 1, 2 ...
 	conn    *nats.Conn
 	js      jetstream.JetStream
 }
@@ -41,13 +56,13 @@ func startNATS(ctx context.Context, dir, tools string, brokers int) (peer, error
 }
 
 func startNATSCluster(ctx context.Context, data, binary, setting string, brokers int) (*natsCluster, error) {
-	routes, err := freeAddresses(brokers)
+	routes, err := thirdparty.FreeAddresses(brokers)
 	if err != nil {
 		return nil, err
 	}
 	c := &natsCluster{}
 	for n := range brokers {
-		address, err := freeAddress()
+		address, err := thirdparty.FreeAddress()
 		if err != nil {
 			return nil, err
 		}
@@ -59,13 +74,13 @@ func startNATSCluster(ctx context.Context, data, binary, setting string, brokers
 		if err := os.WriteFile(own+".conf", []byte(config), 0o600); err != nil {
 			return nil, err
 		}
-		s, err := serve(ctx, own, address, binary, "-c", own+".conf")
+		s, err := thirdparty.Serve(ctx, own, address, binary, "-c", own+".conf")
 		if err != nil {
-			return nil, errors.Join(err, stopAll(c.servers))
+			return nil, errors.Join(err, thirdparty.StopAll(c.servers))
 		}
 		c.servers = append(c.servers, s)
 	}
-	if c.conn, err = nats.Connect(c.servers[0].address); err != nil {
+	if c.conn, err = nats.Connect(c.servers[0].Address); err != nil {
 		return nil, err
 	}
 	c.js, err = jetstream.New(c.conn)
@@ -80,10 +95,10 @@ func (c *natsCluster) leader(ctx context.Context, stream string) (string, error)
 	}
 	if info := s.CachedInfo().Cluster; info != nil {
 		if n, err := strconv.Atoi(info.Leader); err == nil {
-			return c.servers[n-1].address, nil
+			return c.servers[n-1].Address, nil
 		}
 	}
-	return c.servers[0].address, nil
+	return c.servers[0].Address, nil
 }
 
 func (n *natsPeer) of(t topic) *natsCluster {
@@ -97,7 +112,7 @@ func (n *natsPeer) name() string { return "NATS " + natsVersion[1:] }
 
 func (n *natsPeer) pids(t topic) (pids []int) {
 	for _, s := range n.of(t).servers {
-		pids = append(pids, s.cmd.Process.Pid)
+		pids = append(pids, s.Pid())
 	}
 	return pids
 }
@@ -105,7 +120,7 @@ func (n *natsPeer) pids(t topic) (pids []int) {
 func (n *natsPeer) stop() error {
 	n.relaxed.conn.Close()
 	n.synced.conn.Close()
-	return errors.Join(stopAll(n.relaxed.servers), stopAll(n.synced.servers))
+	return errors.Join(thirdparty.StopAll(n.relaxed.servers), thirdparty.StopAll(n.synced.servers))
 }
 
 // subject is that of a partition, which is a stream of its own: both are one ordered log.
