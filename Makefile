@@ -66,7 +66,7 @@ DIST_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd6
 	generate console console-test kafka-test memory-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults kafka-faults upgrades setups mutate cross vuln \
 	bench compare peers results demo cluster-demo check ci ci-full ci-test ci-race ci-kafka ci-kafka-faults ci-slow ci-crash ci-fuzz \
 	ci-sdk ci-cross test-binary librdkafka seaweedfs iceberg-tools iceberg-test iceberg-bench nexmark-tools nexmark-test \
-	lint-types tools clean
+	nexmark lint-types tools clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -255,6 +255,9 @@ peers: ## benchmark against Apache Kafka and NATS (options in BENCHFLAGS); needs
 
 iceberg-bench: iceberg-tools ## benchmark the Iceberg sink against PyIceberg (options in BENCHFLAGS); needs what iceberg-test needs
 	$(ICEBERG) $(GO) run ./benchmarks/iceberg $(BENCHFLAGS)
+
+nexmark: nexmark-tools ## benchmark the Nexmark queries against Flink with Kafka (options in BENCHFLAGS); needs Cargo, Python, a JDK and Maven
+	$(GO) run ./benchmarks/nexmark -tools $(TOOLS) $(BENCHFLAGS)
 
 results: iceberg-tools ## measure this commit and write benchmarks/RESULTS.md and the README's figures; see benchmarks/README.md
 	$(ICEBERG) $(GO) run ./benchmarks/results $(BENCHFLAGS)

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"fmt"
+	"math"
+	"strings"
+)
+
+// row has the samples of a query. The sample of a side that was left out or has failed is nil.
+type row struct {
+	query          string
+	wasmill, flink *sample
+}
+
+// figures returns the columns after the number of rows. A missing figure is NaN.
+func (r row) figures(events int) []float64 {
+	rate, mib := [2]float64{math.NaN(), math.NaN()}, [2]float64{math.NaN(), math.NaN()}
+	for i, s := range []*sample{r.wasmill, r.flink} {
+		if s != nil {
+			rate[i], mib[i] = float64(events)/s.cpu.Seconds(), float64(s.peakBytes)/(1<<20)
+		}
+	}
+	return []float64{rate[0], rate[1], rate[0] / rate[1], mib[0], mib[1], mib[0] / mib[1]}
+}
+
+// table formats the rows and their geometric means in Markdown. A column with a missing figure has no mean.
+func table(rows []row, events int) string {
+	var out strings.Builder
+	out.WriteString("| Query | Rows | Wasmill, events/CPU-s | Flink and Kafka, events/CPU-s | Ratio " +
+		"| Wasmill, peak MiB | Flink and Kafka, peak MiB | Ratio | JIT share |\n|---" + strings.Repeat("|--:", 8) + "|\n")
+	means := []float64{1, 1, 1, 1, 1, 1}
+	for _, r := range rows {
+		figures, count, jit := r.figures(events), "-", "-"
+		for i, figure := range figures {
+			means[i] *= math.Pow(figure, 1/float64(len(rows)))
+		}
+		if r.wasmill != nil {
+			count = fmt.Sprint(r.wasmill.rows)
+		}
+		if s := r.flink; s != nil {
+			count, jit = fmt.Sprint(s.rows), fmt.Sprintf("%.0f%%", 100*s.compiler.Seconds()/s.cpu.Seconds())
+		}
+		fmt.Fprintf(&out, "| %s | %s | %s | %s |\n", r.query, count, cells(figures), jit)
+	}
+	fmt.Fprintf(&out, "| **Geometric mean** | | %s | |\n", cells(means))
+	return out.String()
+}
+
+func cells(figures []float64) string {
+	texts := make([]string, len(figures))
+	for i, figure := range figures {
+		switch {
+		case math.IsNaN(figure):
+			texts[i] = "-"
+		case i%3 == 2:
+			texts[i] = fmt.Sprintf("%.2f", figure)
+		default:
+			texts[i] = fmt.Sprintf("%.0f", figure)
+		}
+	}
+	return strings.Join(texts, " | ")
+}
