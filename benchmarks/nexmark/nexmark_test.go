@@ -46,7 +46,7 @@ func TestManifestsApply(t *testing.T) {
 	if err != nil || len(files) != len(allQueries()) {
 		t.Fatalf("the manifests are %v (%v), want one for each of %v", files, err, allQueries())
 	}
-	w, err := startWasmill(t.Context(), testBinary(t), t.TempDir(), 1, 1)
+	w, err := startWasmill(t.Context(), launch.Options{Binary: testBinary(t), DataDir: t.TempDir()}, 1, 1)
 	check(t, err)
 	defer func() { check(t, w.StopAll()) }()
 	check(t, w.deploy(t.Context(), allQueries()...))
@@ -94,8 +94,7 @@ func TestResultsEqualDuckDB(t *testing.T) {
 }
 
 func (s scenario) test(t *testing.T, binary string, load workload) {
-	dir := t.TempDir()
-	w, err := startWasmill(t.Context(), binary, dir, s.brokers, s.partitions)
+	w, err := startWasmill(t.Context(), launch.Options{Binary: binary, DataDir: t.TempDir()}, s.brokers, s.partitions)
 	check(t, err)
 	defer func() {
 		if t.Failed() {

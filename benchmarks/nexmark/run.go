@@ -111,7 +111,7 @@ func (b *benchmark) measureWasmill(ctx context.Context, query, dir string) (_ sa
 		}
 		flags = []string{"--pprof", j.pprof}
 	}
-	w, err := startWasmill(ctx, b.binary, dir, 1, b.partitions, flags...)
+	w, err := startWasmill(ctx, launch.Options{Binary: b.binary, DataDir: dir, Args: flags}, 1, b.partitions)
 	if err != nil {
 		return sample{}, err
 	}

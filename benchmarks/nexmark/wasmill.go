@@ -18,18 +18,19 @@ type wasmill struct {
 	partitions int
 }
 
-// startWasmill starts brokers in dir and creates the input topics. They end with ctx at the latest.
-func startWasmill(ctx context.Context, binary, dir string, brokers, partitions int, flags ...string) (*wasmill, error) {
-	if err := os.CopyFS(filepath.Join(dir, "manifests"), manifests); err != nil {
+// startWasmill starts brokers and creates the input topics. They end with ctx at the latest.
+func startWasmill(ctx context.Context, o launch.Options, brokers, partitions int) (*wasmill, error) {
+	if err := os.CopyFS(filepath.Join(o.DataDir, "manifests"), manifests); err != nil {
 		return nil, err
 	}
-	log, err := os.Create(filepath.Join(dir, "wasmill.log"))
+	log, err := os.Create(filepath.Join(o.DataDir, "wasmill.log"))
 	if err != nil {
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { _ = log.Close() }) // only the brokers write to it
 	w := &wasmill{partitions: partitions}
-	w.Options = launch.Options{Binary: binary, DataDir: dir, Log: log, Args: append([]string{"--log-level", "warn"}, flags...)}
+	o.Log, o.Args = log, append([]string{"--log-level", "warn"}, o.Args...)
+	w.Options = o
 	if brokers > 1 { // a restarted broker needs its old addresses
 		w.Network = launch.LoopbackNetwork()
 		w.Args = func(i int) []string { return []string{"--kafka", fmt.Sprintf("%s.%d:9092", w.Network, i+1)} }
