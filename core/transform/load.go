@@ -268,7 +268,7 @@ func (l *Loader) compileStages(
 		}
 		l.setInputCodecs(ctx, spec, all, i, &stages[i])
 		stages[i].Rekeys, stages[i].CheckRekey = all[i].followsTombstones(), l.checkTombstones(spec, all, i)
-		stages[i].ComparesKeys = shuffle.GetsSourceKeys(described, i)
+		stages[i].ComparesKeys, stages[i].InSourceTime = shuffle.GetsSourceKeys(described, i), all[:i].keepJoinTimes()
 	}
 	tables, err := l.bindTables(image, spec, all.forInput(spec.input()), stages)
 	if err != nil {

@@ -228,3 +228,14 @@ func TestWindowAfterAJoinWaitsForOverdueTimers(t *testing.T) {
 	}
 	awaitEnd(t, j.c, "out", 0, unmatched)
 }
+
+func TestWindowAfterAJoinClosesWithoutALaterPair(t *testing.T) {
+	t.Parallel()
+	j := newJoiner(t, harness.Options{}, 2, 1)
+	j.put(stageOf("join", `{"within":"1s"}`), stageOf("aggregate", `{"size":"1s"}`))
+	j.send("b", event{0, 1500, "", `{"ref":1}`})
+	j.awaitCounts(client.JoinCounts{})
+	j.send("a", event{0, 1000, "", `{"id":1}`}) // the pair has the time of the other record
+	j.advance(9000)
+	awaitResults(t, j.c, "out", `1 {"start":1000,"end":2000,"count":1}`)
+}

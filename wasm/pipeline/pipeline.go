@@ -60,6 +60,8 @@ type StageSpec struct {
 	ComparesKeys bool
 	// PlainKeys leaves the keys of a module's results as it makes them, also if they equal a decoded key.
 	PlainKeys bool
+	// InSourceTime means that the source's watermark holds for the stage's input, although earlier stages change timestamps.
+	InSourceTime bool
 	// Counters are the metrics of a stateful module that are stored with its state.
 	Counters []string
 	// TimerBytes, unless 0, lowers what the timers after one source record may produce.
@@ -181,6 +183,7 @@ type stage struct {
 	comparesKeys bool
 	decodedKeys  bool // see abi.ExportDecodedKeys
 	plainKeys    bool // see StageSpec.PlainKeys
+	inSourceTime bool // see StageSpec.InSourceTime
 	counters     []string
 	pauseCode    uint16
 
@@ -259,6 +262,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 		breaker: breaker{observer: pool.Observer(), module: s.label()}, log: failureLog{noReasons: noLog}, stateful: stateful,
 		plainOutputs: stateful && slices.Contains(m.Info().Exports, abi.ExportPlainOutputs),
 		decodedKeys:  slices.Contains(m.Info().Exports, abi.ExportDecodedKeys),
+		inSourceTime: s.InSourceTime,
 		plainKeys:    s.PlainKeys, counters: s.Counters, pauseCode: s.PauseCode, timerBytes: cmp.Or(s.TimerBytes, maxTimerBytes),
 	}, nil
 }

@@ -173,7 +173,7 @@ func (r *run) statefulCall(st *state.Stage) (size int, err error) {
 	failed := r.outcome.Failed
 	r.call.BaseTimestamp = r.from.records[0].Timestamp
 	if at := r.call.BaseTimestamp; r.state.Held && !r.call.Timer {
-		st.BeginHeld(at, r.state.Tick != nil || at != r.in.Records[r.source(0)].Timestamp)
+		st.BeginHeld(at, !r.current.inSourceTime && (r.state.Tick != nil || at != r.in.Records[r.source(0)].Timestamp))
 	} else {
 		st.Begin(at)
 	}
