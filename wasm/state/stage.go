@@ -123,7 +123,7 @@ func (s *Stage) First(from, to []byte) (key, value []byte, found bool) {
 	if len(to) == 0 {
 		end = behind(s.values)
 	}
-	storedKey, stored := s.table.first(s.values+string(from), end, s.live)
+	storedKey, stored := s.table.first(&s.table.values, s.values+string(from), end, s.live)
 	if stored == nil {
 		return nil, nil, false
 	}
@@ -164,7 +164,7 @@ func (s *Stage) PopTimer() (key []byte, at int64, due bool) {
 // findTimer moves timerFrom and timerAt to the first timer, and reports whether there is one.
 func (s *Stage) findTimer() bool {
 	end := behind(s.timers)
-	first, value := s.table.first(s.timerFrom, end, func([]byte) bool { return true })
+	first, value := s.table.first(&s.table.timers, s.timerFrom, end, func([]byte) bool { return true })
 	if value == nil {
 		s.timerFrom, s.timerAt = end, never
 		return false

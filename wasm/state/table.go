@@ -59,6 +59,8 @@ type Table struct {
 	indexed int
 	undo    []change
 
+	values, timers readAhead
+
 	stages map[string]*Stage
 	swept  string // where Sweep continues
 }
@@ -67,7 +69,7 @@ type Table struct {
 func NewTable(base Base, usage Usage) *Table {
 	return &Table{
 		base: base, usage: usage, limit: defaultLimit, entries: map[string]*entry{}, stages: map[string]*Stage{},
-		sorted: newIndex(),
+		sorted: newIndex(), timers: readAhead{eager: true},
 	}
 }
 
@@ -96,6 +98,11 @@ func (t *Table) fail(err error) {
 func (t *Table) read(key []byte) []byte {
 	if t.base == nil {
 		return nil
+	}
+	for _, ahead := range [...]*readAhead{&t.values, &t.timers} {
+		if value, known := ahead.get(key); known {
+			return value
+		}
 	}
 	value, err := t.base.Get(key)
 	t.fail(err)
@@ -167,7 +174,7 @@ func (t *Table) count(key, value []byte, sign int64) {
 }
 
 // first returns the first entry with from <= key < to whose value is accepted. The value is nil if there is none.
-func (t *Table) first(from, to string, accept func(value []byte) bool) (key string, value []byte) {
+func (t *Table) first(ahead *readAhead, from, to string, accept func(value []byte) bool) (key string, value []byte) {
 	if from >= to {
 		return "", nil
 	}
@@ -175,13 +182,14 @@ func (t *Table) first(from, to string, accept func(value []byte) bool) (key stri
 		t.sorted.add(e)
 	}
 	t.indexed = len(t.dirty)
+	end := to
 	if e := t.sorted.first(from, to, accept); e != nil {
 		key, value, to = e.key, e.value, e.key
 	}
 	if t.base == nil || from == to {
 		return key, value
 	}
-	t.fail(t.base.Scan(from, to, func(k, v []byte) bool {
+	t.fail(ahead.scan(t.base, from, to, end, func(k, v []byte) bool {
 		if e := t.entries[string(k)]; e != nil && e.dirty || !accept(v) {
 			return true
 		}
@@ -246,6 +254,8 @@ func (t *Table) Checkpointed() {
 	}
 	t.dirty, t.changed, t.indexed, t.undo = nil, 0, 0, nil
 	t.sorted.clear()
+	t.values.reset()
+	t.timers.reset()
 }
 
 // Sweep deletes the expired values among the next entries of the base, and starts over at its end. Modules cannot

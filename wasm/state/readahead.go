@@ -1,0 +1,85 @@
+package state
+
+import (
+	"bytes"
+	"slices"
+)
+
+// One scan of the base reads ahead until it reaches either limit.
+const readAheadEntries, readAheadBytes = 64, 256 << 10
+
+// readAhead serves scans that move forward in small steps, and the reads of what they find. Beginning a scan of the base
+// costs far more than continuing it. It must be reset when the base changes.
+type readAhead struct {
+	eager    bool   // it also reads ahead for a scan that does not continue the previous one
+	visited  []byte // the key that the previous scan of the base ended at
+	from, to string // entries has all that the base has in this range
+	entries  []baseEntry
+}
+
+type baseEntry struct{ key, value []byte }
+
+func (r *readAhead) reset() { *r = readAhead{eager: r.eager} }
+
+func (r *readAhead) search(key []byte) (int, bool) {
+	return slices.BinarySearchFunc(r.entries, key, func(e baseEntry, key []byte) int { return bytes.Compare(e.key, key) })
+}
+
+// get returns the base's value, which is shared, if the key is in the range that was read.
+func (r *readAhead) get(key []byte) (value []byte, known bool) {
+	if string(key) < r.from || string(key) >= r.to {
+		return nil, false
+	}
+	if at, found := r.search(key); found {
+		value = r.entries[at].value
+	}
+	return value, true
+}
+
+// scan is Base.Scan. It reads no further than end, which is at least to.
+func (r *readAhead) scan(base Base, from, to, end string, visit func(key, value []byte) bool) error {
+	for ; from < to; from = r.to {
+		if from < r.from || from >= r.to {
+			if !r.eager && from != r.to && !r.continues(from) {
+				return base.Scan(from, to, func(key, value []byte) bool {
+					r.visited = append(r.visited[:0], key...)
+					return visit(key, value)
+				})
+			}
+			if err := r.load(base, from, end); err != nil {
+				return err
+			}
+		}
+		at, _ := r.search([]byte(from))
+		for _, e := range r.entries[at:] {
+			if string(e.key) >= to || !visit(e.key, e.value) {
+				return nil
+			}
+		}
+	}
+	return nil
+}
+
+// continues reports whether from is the visited key or the next possible one.
+func (r *readAhead) continues(from string) bool {
+	n := len(r.visited)
+	return len(from) >= n && from[:n] == string(r.visited) && (from[n:] == "" || from[n:] == "\x00")
+}
+
+func (r *readAhead) load(base Base, from, end string) error {
+	clear(r.entries)
+	r.from, r.to, r.entries = from, end, r.entries[:0]
+	size := 0
+	err := base.Scan(from, end, func(key, value []byte) bool {
+		if len(r.entries) == readAheadEntries || size >= readAheadBytes {
+			r.to = string(key)
+			return false
+		}
+		r.entries, size = append(r.entries, baseEntry{bytes.Clone(key), bytes.Clone(value)}), size+len(key)+len(value)
+		return true
+	})
+	if err != nil {
+		r.reset()
+	}
+	return err
+}
