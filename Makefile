@@ -277,9 +277,10 @@ ci-full: ## the merge check, then outside toolchains and programs, kill loops, b
 	.ci/run --full
 
 # The merge check skips these tests. ci-crash runs the kill loops, ci-slow the tests that build further brokers
-# (broken variants and release archives), and interop-test the tests with nginx.
+# (broken variants and release archives) or process much data, and interop-test the tests with nginx.
 CI_LOOPS  := ^Test(Kill|Pause)Loop
 CI_BUILDS := ^Test(AcknowledgementBeforeQuorum|Archive|BackupWithoutHoldIsTorn|EarlySinkPositionIsCaught|HalfCommitIsCaught|LateMarkerIsCaught|LinkWithoutExpectedOffsetIsCaught|LostStateIsFound|RecoverySafetyChecks|SetupsFindRevertedFixes)$$
+CI_LARGE  := ^Test(JoinStateIsBoundedOnABacklog|RowDoesNotLoadALargeTable|SplitGetsAllResultsOfManyWindows)$$
 
 # The race detector slows tests about fourfold, so CI uses it only for the short tests of CI_RACED and for whole
 # brokers in a cluster. CONTRIBUTING.md lists the checks for a release.
@@ -289,7 +290,7 @@ CI_RACED := ./raftstore/group ./raftstore/peer ./raftstore/transport ./core/repl
 
 # The longest packages are named first, so that they start first. deploy-test runs tests/deploy.
 ci-test: PACKAGES = ./tests/e2e ./tests/crash $(filter-out %/tests/deploy,$(shell $(GO) list ./...))
-ci-test: TESTFLAGS = -short=false -count=1 -skip '$(CI_LOOPS)|$(CI_BUILDS)|^TestNginx'
+ci-test: TESTFLAGS = -short=false -count=1 -skip '$(CI_LOOPS)|$(CI_BUILDS)|$(CI_LARGE)|^TestNginx'
 ci-test: test
 
 ci-race:
@@ -306,7 +307,7 @@ ci-kafka-faults: test-binary librdkafka
 	$(WITH_KAFKA) $(GOTEST) -count=1 -timeout 30m -run '^Test(KafkaTransactionFaults|LateEndIsCaught)$$' ./tests/crash
 
 ci-slow: test-binary
-	$(WITH_BINARY) $(GO) test -vet=off -count=1 -timeout 30m -run '$(CI_BUILDS)' ./cmd/internal/dist ./tests/...
+	$(WITH_BINARY) $(GO) test -vet=off -count=1 -timeout 30m -run '$(CI_BUILDS)|$(CI_LARGE)' ./cmd/internal/dist ./tests/...
 
 ci-crash:
 	$(MAKE) crash CRASH='$(CI_LOOPS)' CRASH_PACKAGES=./tests/crash ROUNDS=10

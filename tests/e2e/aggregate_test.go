@@ -111,7 +111,9 @@ func TestSplitGetsAllResultsOfManyWindows(t *testing.T) {
 		bids = append(bids, fmt.Sprintf(`{"key":"k","timestamp":%d,"value":"{\"p\":1}"}`, start+i+i/windows*300_000))
 	}
 	cliOutput(t, b, "produce", "bids", "--format", "ndjson", "--file", inputFile(t, bids...))
-	awaitEnd(t, c, "best", 0, windows*(windows+1)/2)
+	for n := int64(50); n <= windows; n += 50 {
+		awaitEnd(t, c, "best", 0, n*(n+1)/2)
+	}
 }
 
 func TestAggregatePausesAtAResultThatOthersDependOn(t *testing.T) {
