@@ -259,11 +259,12 @@ func (l *Loader) compileStages(
 	}
 	described := shuffleStages(all)
 	for i := range stages {
-		if all[i].plugin == joinPlugin {
+		switch all[i].plugin {
+		case joinPlugin:
 			if err := configureJoin(spec, &stages[i]); err != nil {
 				return nil, nil, err
 			}
-		} else if all[i].plugin == "aggregate" {
+		case "aggregate":
 			configureAggregate(&stages[i], described[i+1:])
 		}
 		l.setInputCodecs(ctx, spec, all, i, &stages[i])
