@@ -33,9 +33,10 @@ const (
 
 // entry is a key that was read or changed recently.
 type entry struct {
-	key   string
-	value []byte // nil: absent
-	dirty bool
+	key    string
+	value  []byte // nil: absent
+	dirty  bool
+	stored bool // the base has a value
 }
 
 type change struct {
@@ -128,7 +129,7 @@ func (t *Table) get(key []byte) []byte {
 }
 
 func (t *Table) keep(key, value []byte) *entry {
-	e := &entry{key: string(key), value: value}
+	e := &entry{key: string(key), value: value, stored: value != nil}
 	t.entries[e.key], t.last = e, e
 	t.held += entryBytes + len(key) + len(value)
 	return e
@@ -228,34 +229,49 @@ func (t *Table) Commit() {
 }
 
 // Changes yields the stored keys that were changed since the last checkpoint, with nil for those that are deleted.
+// It omits a key that was created and deleted since then.
 func (t *Table) Changes() iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		for _, e := range t.dirty {
-			if !yield(e.key, e.value) {
+			if (e.stored || e.value != nil) && !yield(e.key, e.value) {
 				return
 			}
 		}
 	}
 }
 
-// Changed is the number of Changes.
+// Changed is the number of Changes, including the omitted ones.
 func (t *Table) Changed() int { return len(t.dirty) }
 
 // Checkpointed ends the changes, which the base must now contain. The entries stay in memory unless the table is
 // nearly full.
 func (t *Table) Checkpointed() {
 	t.Commit()
+	for _, e := range t.dirty {
+		e.dirty, e.stored = false, e.value != nil
+	}
 	if t.held >= t.limit/4*3 {
-		t.entries, t.last, t.held = map[string]*entry{}, nil, 0
-	} else {
-		for _, e := range t.dirty {
-			e.dirty = false
-		}
+		t.evict(0, func(e *entry) bool { return e.value == nil }) // the base answers for most absent keys from its filter
+		t.evict(t.limit/2, func(*entry) bool { return true })
 	}
 	t.dirty, t.changed, t.indexed, t.undo = nil, 0, 0, nil
 	t.sorted.clear()
 	t.values.reset()
 	t.timers.reset()
+}
+
+// evict forgets the chosen entries, in random order, until the table holds at most size bytes. None may be dirty.
+func (t *Table) evict(size int, chosen func(*entry) bool) {
+	t.last = nil
+	for key, e := range t.entries {
+		if t.held <= size {
+			return
+		}
+		if chosen(e) {
+			delete(t.entries, key)
+			t.held -= entryBytes + len(key) + len(e.value)
+		}
+	}
 }
 
 // Sweep deletes the expired values among the next entries of the base, and starts over at its end. Modules cannot

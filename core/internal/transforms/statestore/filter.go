@@ -11,6 +11,9 @@ import (
 const (
 	filterBitsPerKey = 10 // at which about 2 % of the absent keys pass
 	minFilterKeys    = 4096
+	// Keys that come and go use up the room, and each rebuild reads all values. A filter therefore gets at least this
+	// part of its memory, up to roomyFilterKeys.
+	roomyFilterShare, roomyFilterKeys = 16, 1 << 19
 )
 
 var filterSeed = maphash.MakeSeed()
@@ -25,7 +28,7 @@ type filter struct {
 }
 
 func newFilter(keys, maxBytes int64) *filter {
-	capacity := max(2*keys, minFilterKeys)
+	capacity := max(2*keys, minFilterKeys, min(maxBytes/roomyFilterShare*8/filterBitsPerKey, roomyFilterKeys))
 	words := max(min(capacity*filterBitsPerKey/64, maxBytes/8), 1)
 	return &filter{words: make([]atomic.Uint64, words), capacity: capacity}
 }

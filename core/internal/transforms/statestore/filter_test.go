@@ -12,6 +12,7 @@ import (
 func TestFilterFollowsAddedAndDeletedKeys(t *testing.T) {
 	const window, step = 5000, 1000
 	c := newCopy(t, vfs.NewMem())
+	c.store.memory = 0 // the least share, so that the filter has to be rebuilt
 	key := func(n int) []byte { return fmt.Append(nil, "k", n) }
 	for end := step; end <= 20*window; end += step {
 		b := c.NewBatch()
@@ -35,7 +36,7 @@ func TestFilterFollowsAddedAndDeletedKeys(t *testing.T) {
 				passed++
 			}
 		}
-		if passed > window/20 || len(f.words)*64 > 2*window*filterBitsPerKey {
+		if passed > window/20 || len(f.words)*8 > minShare/roomyFilterShare {
 			t.Fatalf("after %d keys, %d absent ones pass a filter of %d words", end, passed, len(f.words))
 		}
 	}
