@@ -11,23 +11,18 @@ derivations:
     output: q4-winners
     idle_timeout_ms: -1
     stages:
-      - {module: compute, config: {remove: [item_name, description, channel, url, extra]}}
-      - {module: join, config: {after: 20s}}
+      - {module: compute, config: {remove: [item_name, description, initial_bid, reserve, seller, bidder, channel, url, extra]}}
+      - {module: join, config: {after: 20s, max_lag: 0s}}
       - module: filter
         config:
           keep: value.bids.date_time <= value.auctions.expires
-      - module: compute
-        config:
-          value:
-            category: value.auctions.category
-            price: value.bids.price
       # The bids of an auction are less than 20 seconds apart, so they form one session.
-      - {module: aggregate, config: {gap: 20s, fields: [price], first: [category]}}
+      - {module: aggregate, config: {gap: 20s, fields: [bids.price], first: [auctions.category]}}
       - module: compute
         config:
           value:
-            category: value.first.category
-            price: value.fields.price.max
+            category: value.first['auctions.category']
+            price: value.fields['bids.price'].max
   - name: q4
     topic: q4-winners
     output: q4

@@ -12,7 +12,7 @@ derivations:
     idle_timeout_ms: -1
     stages:
       - {module: compute, config: {remove: [item_name, description, channel, url, extra]}}
-      - {module: join, config: {after: 20s}}
+      - {module: join, config: {after: 20s, max_lag: 0s}}
       - module: filter
         config:
           keep: value.bids.date_time <= value.auctions.expires

@@ -17,6 +17,6 @@ derivations:
             id: value.id
             name: value.name
             starttime: truncateTime(timestamp, 10s)
-      - {module: join, config: {within: 10s}}
+      - {module: join, config: {within: 10s, max_lag: 0s}}
       - {module: unique, config: {within: 10s}}
       - {module: compute, config: {value: value.persons}}

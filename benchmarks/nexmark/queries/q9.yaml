@@ -11,7 +11,7 @@ derivations:
     idle_timeout_ms: -1
     stages:
       - {module: compute, config: {remove: [channel, url]}}
-      - {module: join, config: {after: 20s}}
+      - {module: join, config: {after: 20s, max_lag: 0s}}
       - module: filter
         config:
           keep: value.bids.date_time <= value.auctions.expires

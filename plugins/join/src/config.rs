@@ -17,6 +17,8 @@ pub struct Interval {
     /// How much later than a record of each side its partners can be.
     pub reach: [i64; 2],
     pub grace: i64,
+    /// How far a record can be behind stream time.
+    pub max_lag: Option<i64>,
 }
 
 impl Interval {
@@ -27,7 +29,11 @@ impl Interval {
             (None, Some(_)) => [after.unwrap_or(0), before.unwrap_or(0)],
             _ => return Err(r#"give the interval as "within", or as "before" and "after""#.into()),
         };
-        Ok(Interval { reach, grace: s.duration("grace")?.unwrap_or(0) })
+        let (grace, max_lag) = (s.duration("grace")?.unwrap_or(0), s.duration("max_lag")?);
+        if max_lag.is_some_and(|lag| lag < grace) {
+            return Err(s.error("max_lag", r#"must not be shorter than "grace""#));
+        }
+        Ok(Interval { reach, grace, max_lag })
     }
 
     /// The earliest and the latest timestamp of a record's partners.
@@ -41,8 +47,15 @@ impl Interval {
     }
 
     /// The stream time from which all partners of a record are late, so that it is no longer needed.
-    pub fn expires(self, at: i64) -> i64 {
-        at + self.reach[0] + self.reach[1] + self.grace + 1
+    pub fn expires(self, side: usize, at: i64) -> i64 {
+        let lag = self.reach[1 - side] + self.grace;
+        at + self.reach[side] + self.max_lag.map_or(lag, |max| max.min(lag)) + 1
+    }
+
+    /// How far a record can be from the first one of its run. A run is removed as a whole, which keeps a record for up
+    /// to twice this time after it expires.
+    pub fn spread(self) -> i64 {
+        (self.reach[0] + self.reach[1] + self.grace) / 16
     }
 }
 

@@ -5,13 +5,17 @@
 
 mod config;
 mod input;
+mod run;
+mod search;
 mod store;
 mod timer;
 
 use config::{Config, Late};
 use json::OnInvalid;
-use store::{Id, Position, Store, MAX_JOIN_KEY, MAX_VALUE};
-use timer::{Search, Timer};
+use run::{Member, Position, Status};
+use search::{Cursor, Found, Search};
+use store::{Horizon, Id, Store, MAX_JOIN_KEY, MAX_VALUE};
+use timer::Timer;
 use wasmill::{metric_add, state, Emission, Output, Part, Record, Transform};
 
 const CODE_UNUSABLE: u16 = 2;
@@ -23,9 +27,6 @@ const CODE_HOT_KEY: u16 = 5;
 /// The end of the year 9999. The broker's watermarks ignore greater timestamps.
 const MAX_TIMESTAMP: i64 = 253_402_300_799_999;
 
-/// One call visits at most this many partners, and ends its search after reading or emitting this many bytes.
-const STEP_RECORDS: usize = 256;
-const STEP_BYTES: usize = 2 << 20;
 /// The time of the timers that continue a search. They are due at once, before any partner can close.
 const AT_ONCE: i64 = 0;
 
@@ -33,13 +34,6 @@ struct Join {
     config: Config,
     store: Store,
     buffer: Vec<u8>,
-}
-
-/// The result of one step of a search.
-struct Step {
-    found: bool,
-    /// The partners for which this was the first match.
-    newly_matched: i64,
 }
 
 impl Transform for Join {
@@ -54,7 +48,7 @@ impl Transform for Join {
             return match Timer::read(r.key().unwrap_or_default()) {
                 (Timer::Close, id) => self.close(id, r.timestamp(), out),
                 (Timer::Remove, id) => self.remove(id, r.timestamp(), out),
-                (Timer::Search(search), id) => self.resume(id, search, out),
+                (Timer::Search(cursor), id) => self.resume(id, cursor, out),
             };
         }
         let Some(value) = r.value() else { return };
@@ -106,25 +100,30 @@ impl Join {
         metric_add("unmatched", 1);
     }
 
-    /// Says why the results of a record would be incomplete or would contradict earlier ones.
+    /// Says why the results of a record would be incomplete or would contradict earlier ones, and what prevents that.
     fn lateness(&mut self, id: Id) -> Option<&'static str> {
         let (interval, at, now) = (self.config.interval, id.position.at, state::time());
         if at >= now {
             return None;
         }
-        let (earliest, latest) = interval.partners(id.side, at);
-        if interval.closes(id.side, at) <= now || latest < self.store.horizon() {
-            return Some("its interval is closed");
+        let ((earliest, latest), horizon) = (interval.partners(id.side, at), self.store.horizon());
+        if interval.max_lag.is_some_and(|lag| at < now - lag) || at < horizon.at {
+            return Some(r#"it is more than "max_lag" behind; raise that"#);
         }
-        self.store.has_reported(id.opposite(earliest), latest).then_some("its partner was emitted as unmatched")
+        if interval.closes(id.side, at) <= now || latest < horizon.end {
+            return Some(r#"its interval is closed; raise "grace""#);
+        }
+        self.store
+            .has_reported(id.opposite(earliest), latest)
+            .then_some(r#"its partner was emitted as unmatched; raise "grace""#)
     }
 
     #[inline(never)]
     fn refuse_late(&self, why: &str, out: &mut Output) {
         match &self.config.late {
             Late::Reject => {
-                let (now, remedy) = (state::time(), r#"raise "grace" or set "late""#);
-                out.reject(CODE_LATE, &format!("the record is late at stream time {now}: {why}; {remedy}"));
+                let now = state::time();
+                out.reject(CODE_LATE, &format!(r#"the record is late at stream time {now}: {why} or set "late""#));
             }
             Late::Drop => (),
             Late::Route(topic) => out.route(topic),
@@ -134,85 +133,115 @@ impl Join {
 
     fn add(&mut self, id: Id, value: &[u8], out: &mut Output) {
         let (interval, at) = (self.config.interval, id.position.at);
-        let search = Search { next: id.opposite(interval.partners(id.side, at).0).position, matches: 0 };
-        let Some(step) = self.search(id, value, search, out) else { return };
-        self.store.put(id, step.found, value);
-        if !step.found && self.config.outer[id.side] {
-            Timer::Close.set(id, interval.closes(id.side, at), &mut self.buffer);
+        let found = Search::new(id, value, interval, &mut self.store).begin(&mut self.store);
+        let status = if found.partners.is_empty() { Status::Unmatched } else { Status::Matched };
+        let spread = found.rest.is_none().then(|| interval.spread()); // a further step needs a run with the record's id
+        if !self.pair(id, value, Status::Unmatched, found, out) {
+            return;
         }
-        Timer::Remove.set(id, interval.expires(at), &mut self.buffer);
-        if step.found {
-            metric_add("matched", step.newly_matched + 1);
+        let run = self.store.add(id, status, value, spread);
+        if status == Status::Unmatched && self.config.outer[id.side] {
+            Timer::Close.set(run, interval.closes(id.side, at), &mut self.buffer);
         }
-    }
-
-    fn resume(&mut self, id: Id, search: Search, out: &mut Output) {
-        let stored = self.store.get(id).expect("a search ends before its record is removed");
-        if let Some(step) = self.search(id, stored.value(), search, out) {
-            metric_add("matched", step.newly_matched);
+        if run.position == id.position {
+            Timer::Remove.set(run, interval.expires(id.side, at), &mut self.buffer);
         }
     }
 
-    /// Emits the next pairs of a record, and sets a timer if there are more. It returns `None` after a rejection.
-    fn search(&mut self, id: Id, value: &[u8], mut search: Search, out: &mut Output) -> Option<Step> {
-        let latest = self.config.interval.partners(id.side, id.position.at).1;
-        let (mut partners, mut visited, mut bytes) = (Vec::new(), 0, 0);
-        while let Some((position, stored)) = self.store.first(Id { position: search.next, ..id.opposite(0) }, latest) {
-            if visited == STEP_RECORDS || bytes >= STEP_BYTES {
-                Timer::Search(search).set(id, AT_ONCE, &mut self.buffer);
-                break;
-            }
-            (visited, bytes) = (visited + 1, bytes + 2 * id.key.len() + value.len() + stored.value().len());
-            search.next = Position { offset: position.offset + 1, ..position };
-            if position.offset < id.position.offset {
-                search.matches += 1;
-                partners.push((position, stored));
-            }
+    fn resume(&mut self, id: Id, cursor: Cursor, out: &mut Output) {
+        let mut stored = self.store.get(id).expect("a search ends before its record is removed");
+        let own = stored.run.members().next().expect("a run has a record");
+        let value = stored.run.value(own);
+        let found = Search::new(id, value, self.config.interval, &mut self.store).step(cursor, &mut self.store);
+        let is_first_match = own.status == Status::Unmatched && !found.partners.is_empty();
+        if self.pair(id, value, own.status, found, out) && is_first_match {
+            stored.run.set_matched(own);
+            self.store.put(id, stored);
         }
-        if search.matches > self.config.max_matches {
+    }
+
+    /// Emits the pairs of one step, and sets a timer if there may be more. It returns false after a rejection.
+    fn pair(&mut self, id: Id, value: &[u8], status: Status, mut found: Found, out: &mut Output) -> bool {
+        if found.matches > self.config.max_matches {
             let (topic, limit) = (&self.config.inputs[id.side].topic, self.config.max_matches);
             let why = format!("a record of {topic} has more than {limit} partners with its key");
             out.reject(CODE_HOT_KEY, &format!(r#"{why}; raise "max_matches", or filter that key out and replay"#));
-            return None;
+            return false;
         }
-        let mut step = Step { found: !partners.is_empty(), newly_matched: 0 };
-        for (position, stored) in partners {
-            self.emit(Part::Bytes(id.key), id.side, value, stored.value(), id.position.at.max(position.at), out);
-            if !stored.is_matched() {
-                self.store.put(Id { position, ..id.opposite(0) }, true, stored.value());
-                step.newly_matched += 1;
+        if let Some(cursor) = found.rest {
+            Timer::Search(cursor).set(id, AT_ONCE, &mut self.buffer);
+        }
+        let mut changed = Vec::new(); // the run of each partner for which this is the first match
+        for &(partner, index) in &found.partners {
+            let (run, at) = (&mut found.runs[index].run, id.position.at.max(partner.position.at));
+            self.emit(Part::Bytes(id.key), id.side, value, run.value(partner), at, out);
+            if partner.status == Status::Unmatched {
+                run.set_matched(partner);
+                changed.push(index);
             }
         }
-        Some(step)
+        for (_, stored) in found.runs.into_iter().enumerate().filter(|(index, _)| changed.contains(index)) {
+            self.store.put(id.opposite(0), stored);
+        }
+        let matched = changed.len() + usize::from(status == Status::Unmatched && !found.partners.is_empty());
+        if matched > 0 {
+            metric_add("matched", matched as i64);
+        }
+        true
     }
 
     /// The settings may have changed since the timer was set for the time `due`.
     fn close(&mut self, id: Id, due: i64, out: &mut Output) {
-        let closes = self.config.interval.closes(id.side, id.position.at);
-        if closes > due {
-            return Timer::Close.set(id, closes, &mut self.buffer);
+        let Some(mut stored) = self.store.get(id).filter(|_| self.config.outer[id.side]) else { return };
+        let interval = self.config.interval;
+        let closes = |m: Member| (m.status == Status::Unmatched).then(|| interval.closes(id.side, m.position.at));
+        if let Some(next) = stored.run.members().filter_map(closes).filter(|&at| at > due).min() {
+            Timer::Close.set(id, next, &mut self.buffer);
         }
-        if let Some(stored) = self.store.get(id).filter(|stored| !stored.is_matched() && self.config.outer[id.side]) {
-            self.emit(Part::Bytes(id.key), id.side, stored.value(), b"null", due, out);
-            self.store.mark_reported(id);
-            metric_add("unmatched", 1);
+        let (is_due, mut reported) = (|m: Member| closes(m).is_some_and(|at| at <= due), 0);
+        for member in stored.run.members().filter(|&member| is_due(member)) {
+            self.emit(Part::Bytes(id.key), id.side, stored.run.value(member), b"null", due, out);
+            self.store.put_mark(id.with(member.position));
+            reported += 1;
+        }
+        if reported > 0 {
+            stored.run.set_reported(is_due);
+            self.store.put(id, stored);
+            metric_add("unmatched", reported);
         }
     }
 
     fn remove(&mut self, id: Id, due: i64, out: &mut Output) {
-        let interval = self.config.interval;
-        if interval.expires(id.position.at) > due {
-            return Timer::Remove.set(id, interval.expires(id.position.at), &mut self.buffer);
+        let (interval, outer, stored) = (self.config.interval, self.config.outer[id.side], self.store.get(id));
+        let members = || stored.iter().flat_map(|stored| stored.run.members());
+        let expires =
+            interval.expires(id.side, members().map(|member| member.position.at).max().unwrap_or(id.position.at));
+        // The timers that close records of the run must fire first.
+        let now = state::time();
+        if expires > if outer { due } else { now } {
+            return Timer::Remove.set(id, expires, &mut self.buffer);
         }
-        self.store.raise_horizon(state::time() - interval.grace);
-        let Some(stored) = self.store.get(id) else { return self.store.delete_mark(id) };
-        self.store.delete(id);
-        if !stored.is_matched() {
-            if self.config.outer[id.side] {
-                // The settings have changed since the record arrived.
-                self.emit(Part::Bytes(id.key), id.side, stored.value(), b"null", due, out);
+        self.store
+            .raise_horizon(Horizon { end: now - interval.grace, at: interval.max_lag.map_or(0, |lag| now - lag) });
+        // An earlier version of the plugin replaced a reported record with its mark.
+        let Some(stored) = &stored else { return self.store.delete_mark(id) };
+        self.store.delete(id, stored);
+        let mut unmatched = 0;
+        for member in members() {
+            match member.status {
+                Status::Matched => (),
+                Status::Reported => self.store.delete_mark(id.with(member.position)),
+                Status::Unmatched => {
+                    if outer {
+                        // The settings have changed since the record arrived.
+                        self.emit(Part::Bytes(id.key), id.side, stored.run.value(member), b"null", due, out);
+                    }
+                    unmatched += 1;
+                }
             }
-            metric_add("unmatched", 1);
+        }
+        if unmatched > 0 {
+            metric_add("unmatched", unmatched);
         }
     }
 

@@ -1,42 +1,33 @@
-//! The stored records and their timers. docs/formats/state.md specifies the bytes.
+//! The stored records. docs/formats/state.md specifies the bytes.
+//!
+//! The records of a join key and side form runs. The newest run is open: it takes further records, and is stored under a key
+//! without a position. The others are sealed, and their keys sort by time. Most join keys have no sealed run, so that their
+//! records are found without a scan.
 
+use crate::run::{integer, Position, Run, Status};
 use wasmill::state;
 
 /// Follows the join key in a stored key: a zero byte, the shelf, the timestamp and the offset.
 const SUFFIX: usize = 2 + 8 + 8;
 /// Leaves room for the rest of a stored key, and of the key of a timer.
 pub const MAX_JOIN_KEY: usize = state::MAX_KEY - 64;
-/// A flag precedes a stored value.
+/// A status precedes a stored value.
 pub const MAX_VALUE: usize = state::MAX_VALUE - 1;
-/// Its value is the greatest stream time, minus the grace period, at which a record has been removed. It is shorter than
-/// any record's key.
+/// Its value is a `Horizon`. It is shorter than any record's key.
 const HORIZON: &[u8] = b"horizon";
-/// Is added to the side for the shelf of the records that were emitted as unmatched.
-const REPORTED: u8 = 2;
+/// Its value is a `Layout`.
+const LAYOUT: &[u8] = b"layout";
 
-/// The place of a record among those with its join key and side.
+/// Is added to the side in a stored key.
 #[derive(Clone, Copy)]
-pub struct Position {
-    pub at: i64,
-    pub offset: i64,
+enum Shelf {
+    Sealed = 0,
+    /// Marks of the records that were emitted as unmatched.
+    Reported = 2,
+    Open = 4,
 }
 
-impl Position {
-    pub fn write(self, to: &mut Vec<u8>) {
-        to.extend_from_slice(&self.at.to_be_bytes());
-        to.extend_from_slice(&self.offset.to_be_bytes());
-    }
-
-    pub fn read(bytes: &[u8]) -> Self {
-        Position { at: integer(bytes), offset: integer(&bytes[8..]) }
-    }
-}
-
-pub fn integer(bytes: &[u8]) -> i64 {
-    i64::from_be_bytes(bytes[..8].try_into().expect("eight bytes"))
-}
-
-/// Identifies a stored record.
+/// Identifies a record, or the run that begins with it.
 #[derive(Clone, Copy)]
 pub struct Id<'a> {
     pub key: &'a [u8],
@@ -45,15 +36,17 @@ pub struct Id<'a> {
 }
 
 impl<'a> Id<'a> {
-    fn write_on(self, shelf: u8, to: &mut Vec<u8>) {
+    fn write_on(self, shelf: Shelf, to: &mut Vec<u8>) {
         to.extend_from_slice(self.key);
-        to.extend_from_slice(&[0, shelf]);
-        self.position.write(to);
+        to.extend_from_slice(&[0, self.side as u8 + shelf as u8]);
+        match shelf {
+            Shelf::Open => to.extend_from_slice(&[0; 16]),
+            _ => self.position.write(to),
+        }
     }
 
-    /// Appends the stored key.
     pub fn write(self, to: &mut Vec<u8>) {
-        self.write_on(self.side as u8, to);
+        self.write_on(Shelf::Sealed, to);
     }
 
     pub fn read(stored: &'a [u8]) -> Self {
@@ -65,19 +58,42 @@ impl<'a> Id<'a> {
     pub fn opposite(self, at: i64) -> Self {
         Id { key: self.key, side: 1 - self.side, position: Position { at, offset: 0 } }
     }
+
+    pub fn with(self, position: Position) -> Self {
+        Id { position, ..self }
+    }
 }
 
-/// A stored record.
-pub struct Stored(Vec<u8>);
+/// What holds for all runs.
+#[derive(Clone, Copy)]
+pub struct Layout {
+    /// No record is further from the first one of its run, in milliseconds.
+    pub spread: i64,
+    /// An earlier version of the plugin has stored records, which no `Newest` counts.
+    pub uncounted: bool,
+}
 
-impl Stored {
-    pub fn is_matched(&self) -> bool {
-        self.0[0] != 0
-    }
+/// Which records may lack partners that were removed under stricter settings.
+#[derive(Clone, Copy, Default, PartialEq)]
+pub struct Horizon {
+    /// Those whose interval ends before this time.
+    pub end: i64,
+    /// Those whose timestamp is before this time.
+    pub at: i64,
+}
 
-    pub fn value(&self) -> &[u8] {
-        &self.0[1..]
-    }
+/// The open run of a join key and side, and the number of its sealed runs.
+#[derive(Default)]
+pub struct Newest {
+    pub open: Option<Run>,
+    pub sealed: u32,
+}
+
+/// A run and where it is stored.
+pub struct Stored {
+    pub run: Run,
+    /// For an open run, the number of sealed ones.
+    pub sealed: Option<u32>,
 }
 
 /// Reads and writes records. It holds only buffers.
@@ -88,70 +104,152 @@ pub struct Store {
 }
 
 impl Store {
-    fn key_on(&mut self, id: Id, added: u8) -> &[u8] {
+    fn key_on(&mut self, id: Id, shelf: Shelf) -> &[u8] {
         self.key.clear();
-        id.write_on(id.side as u8 + added, &mut self.key);
+        id.write_on(shelf, &mut self.key);
         &self.key
     }
 
+    /// Returns the layout, which includes runs of up to a spread from now on.
+    pub fn layout(&mut self, spread: i64) -> Layout {
+        let uncounted = if !state::get_into(LAYOUT, &mut self.value) {
+            state::range(b"", b"").any(|(key, _)| key != HORIZON)
+        } else if integer(&self.value) < spread {
+            self.value[8] != 0
+        } else {
+            return Layout { spread: integer(&self.value), uncounted: self.value[8] != 0 };
+        };
+        state::put(LAYOUT, &[&spread.to_be_bytes()[..], &[uncounted.into()]].concat());
+        Layout { spread, uncounted }
+    }
+
+    pub fn newest(&mut self, id: Id) -> Newest {
+        let Some(mut bytes) = state::get(self.key_on(id, Shelf::Open)) else { return Newest::default() };
+        let end = bytes.len() - 4;
+        let sealed = u32::from_be_bytes(bytes[end..].try_into().expect("four bytes"));
+        bytes.truncate(end);
+        Newest { open: (end > 0).then(|| Run::of_several(bytes)), sealed }
+    }
+
+    fn put_newest(&mut self, id: Id, newest: Newest) {
+        let mut bytes = newest.open.map(|run| run.bytes).unwrap_or_default();
+        if bytes.is_empty() && newest.sealed == 0 {
+            return state::delete(self.key_on(id, Shelf::Open));
+        }
+        bytes.extend_from_slice(&newest.sealed.to_be_bytes());
+        state::put(self.key_on(id, Shelf::Open), &bytes);
+    }
+
+    /// Stores a record. It joins the open run if that has room and began at most `spread` from it. It returns the id of
+    /// the record's run.
+    pub fn add<'a>(&mut self, id: Id<'a>, status: Status, value: &[u8], spread: Option<i64>) -> Id<'a> {
+        let (mut newest, mut run_id) = (self.newest(id), id);
+        let is_near = |run: &Run| spread.is_some_and(|spread| (run.anchor.at - id.position.at).abs() <= spread);
+        match &mut newest.open {
+            Some(run) if is_near(run) && Run::takes(run.bytes.len(), value) => {
+                run.push(id.position, status, value);
+                run_id.position = run.anchor;
+            }
+            _ => {
+                self.move_to_sealed(id, &mut newest);
+                newest.open = Some(Run::new(id.position, status, value));
+                if !Run::takes(0, value) {
+                    self.move_to_sealed(id, &mut newest);
+                }
+            }
+        }
+        self.put_newest(id, newest);
+        run_id
+    }
+
+    fn move_to_sealed(&mut self, id: Id, newest: &mut Newest) {
+        if let Some(run) = newest.open.take() {
+            state::put(self.key_on(id.with(run.anchor), Shelf::Sealed), &run.bytes);
+            newest.sealed += 1;
+        }
+    }
+
+    /// Seals the open run, so that `first` finds it.
+    pub fn seal(&mut self, id: Id, mut newest: Newest) {
+        if newest.open.is_some() {
+            self.move_to_sealed(id, &mut newest);
+            self.put_newest(id, newest);
+        }
+    }
+
+    /// Returns the run with an id.
     pub fn get(&mut self, id: Id) -> Option<Stored> {
-        state::get(self.key_on(id, 0)).map(Stored)
+        match self.newest(id) {
+            Newest { open: Some(run), sealed } if run.anchor == id.position => {
+                Some(Stored { run, sealed: Some(sealed) })
+            }
+            _ => state::get(self.key_on(id, Shelf::Sealed)).map(|bytes| sealed_run(id.position, bytes)),
+        }
     }
 
-    pub fn put(&mut self, id: Id, matched: bool, value: &[u8]) {
-        self.value.clear();
-        self.value.push(matched.into());
-        self.value.extend_from_slice(value);
-        self.key_on(id, 0);
-        state::put(&self.key, &self.value);
+    /// Replaces a run with the join key and side of an id.
+    pub fn put(&mut self, id: Id, stored: Stored) {
+        match stored.sealed {
+            Some(sealed) => self.put_newest(id, Newest { open: Some(stored.run), sealed }),
+            None => state::put(self.key_on(id.with(stored.run.anchor), Shelf::Sealed), &stored.run.bytes),
+        }
     }
 
-    pub fn delete(&mut self, id: Id) {
-        state::delete(self.key_on(id, 0));
+    /// Deletes the run with an id, which `get` has returned.
+    pub fn delete(&mut self, id: Id, stored: &Stored) {
+        if let Some(sealed) = stored.sealed {
+            return self.put_newest(id, Newest { open: None, sealed });
+        }
+        state::delete(self.key_on(id, Shelf::Sealed));
+        let newest = self.newest(id);
+        self.put_newest(id, Newest { sealed: newest.sealed.saturating_sub(1), ..newest });
+        // see Layout::uncounted
     }
 
-    /// Replaces a record that was emitted as unmatched with a mark.
-    pub fn mark_reported(&mut self, id: Id) {
-        self.delete(id);
-        state::put(self.key_on(id, REPORTED), b"");
+    /// Notes that a record was emitted as unmatched.
+    pub fn put_mark(&mut self, id: Id) {
+        state::put(self.key_on(id, Shelf::Reported), b"");
     }
 
     pub fn delete_mark(&mut self, id: Id) {
-        state::delete(self.key_on(id, REPORTED));
+        state::delete(self.key_on(id, Shelf::Reported));
     }
 
-    /// Returns the first record from an id on whose timestamp is at most `latest`.
-    pub fn first(&mut self, from: Id, latest: i64) -> Option<(Position, Stored)> {
-        self.first_on(from, latest, 0).map(|(position, value)| (position, Stored(value)))
+    /// Returns the first sealed run from an id on whose first timestamp is at most `latest`.
+    pub fn first(&mut self, from: Id, latest: i64) -> Option<Stored> {
+        self.first_on(from, latest, Shelf::Sealed).map(|(anchor, bytes)| sealed_run(anchor, bytes))
     }
 
-    /// Is `first` for the marks of `mark_reported`.
+    /// Is `first` for the marks of `put_mark`.
     pub fn has_reported(&mut self, from: Id, latest: i64) -> bool {
-        self.first_on(from, latest, REPORTED).is_some()
+        self.first_on(from, latest, Shelf::Reported).is_some()
     }
 
-    fn first_on(&mut self, from: Id, latest: i64, added: u8) -> Option<(Position, Vec<u8>)> {
-        let length = self.key_on(from, added).len();
+    fn first_on(&mut self, from: Id, latest: i64, shelf: Shelf) -> Option<(Position, Vec<u8>)> {
+        let length = self.key_on(from, shelf).len();
         self.value.clear();
-        Id { position: Position { at: latest + 1, offset: 0 }, ..from }
-            .write_on(from.side as u8 + added, &mut self.value);
+        from.with(Position { at: latest + 1, offset: 0 }).write_on(shelf, &mut self.value);
         // A longer join key can begin with these bytes.
         let (key, value) = state::range(&self.key, &self.value).find(|(key, _)| key.len() == length)?;
         Some((Id::read(&key).position, value))
     }
 
-    /// Records whose interval has ended before this time may lack partners that were removed under a shorter grace period.
-    pub fn horizon(&mut self) -> i64 {
-        if state::get_into(HORIZON, &mut self.value) {
-            integer(&self.value)
-        } else {
-            0
+    pub fn horizon(&mut self) -> Horizon {
+        if !state::get_into(HORIZON, &mut self.value) {
+            return Horizon::default();
         }
+        Horizon { end: integer(&self.value), at: self.value.get(8..16).map_or(0, integer) }
     }
 
-    pub fn raise_horizon(&mut self, to: i64) {
-        if to > self.horizon() {
-            state::put(HORIZON, &to.to_be_bytes());
+    pub fn raise_horizon(&mut self, to: Horizon) {
+        let old = self.horizon();
+        let new = Horizon { end: old.end.max(to.end), at: old.at.max(to.at) };
+        if new != old {
+            state::put(HORIZON, [new.end.to_be_bytes(), new.at.to_be_bytes()].as_flattened());
         }
     }
+}
+
+fn sealed_run(anchor: Position, bytes: Vec<u8>) -> Stored {
+    Stored { run: Run { bytes, anchor }, sealed: None }
 }

@@ -1,25 +1,22 @@
-//! The timers of a stored record. A key begins with a letter, and ends with the record's stored key.
+//! The timers of a run. A key begins with a letter, and ends with the run's id.
 
-use crate::store::{integer, Id, Position};
+use crate::run::{integer, Position};
+use crate::search::Cursor;
+use crate::store::Id;
 use wasmill::state;
 
-/// How far the search for a record's partners has come.
-#[derive(Clone, Copy)]
-pub struct Search {
-    /// The first position that it has not visited.
-    pub next: Position,
-    pub matches: u64,
-}
+/// A cursor's `skip` is stored above this many bits of its `matches`.
+const MATCH_BITS: u32 = 56;
 
 /// At one time, timers fire in the order of their letters.
 #[derive(Clone, Copy)]
 pub enum Timer {
-    /// Emits the record unless it has a partner.
+    /// Emits the records that close at its time and have no partner.
     Close,
-    /// Deletes the record.
+    /// Deletes the run.
     Remove,
-    /// Continues a search that has more results than one call should emit.
-    Search(Search),
+    /// Continues the search of the run's first record, which has more results than one call should emit.
+    Search(Cursor),
 }
 
 impl Timer {
@@ -28,10 +25,10 @@ impl Timer {
         match self {
             Timer::Close => key.push(b'c'),
             Timer::Remove => key.push(b'r'),
-            Timer::Search(search) => {
+            Timer::Search(cursor) => {
                 key.push(b's');
-                search.next.write(key);
-                key.extend_from_slice(&search.matches.to_be_bytes());
+                cursor.next.write(key);
+                key.extend_from_slice(&(u64::from(cursor.skip) << MATCH_BITS | cursor.matches).to_be_bytes());
             }
         }
         id.write(key);
@@ -43,8 +40,8 @@ impl Timer {
             b'c' => (Timer::Close, Id::read(&key[1..])),
             b'r' => (Timer::Remove, Id::read(&key[1..])),
             _ => {
-                let search = Search { next: Position::read(&key[1..]), matches: integer(&key[17..]) as u64 };
-                (Timer::Search(search), Id::read(&key[25..]))
+                let (next, matches) = (Position::read(&key[1..]), integer(&key[17..]) as u64 % (1 << MATCH_BITS));
+                (Timer::Search(Cursor { next, skip: key[17], matches }), Id::read(&key[25..]))
             }
         }
     }

@@ -11,6 +11,8 @@ use alloc::vec::Vec;
 pub const MAX_KEY: usize = 4096;
 /// The longest value, in bytes.
 pub const MAX_VALUE: usize = 1 << 20;
+/// A scan whose first entry is larger has to begin twice.
+const RANGE_BUFFER: usize = 4608;
 
 /// The value of a key, unless it is missing or has expired.
 pub fn get(key: &[u8]) -> Option<Vec<u8>> {
@@ -40,7 +42,7 @@ pub fn delete(key: &[u8]) {
 /// The entries with `from <= key < to`, in byte order. An empty `to` means no upper bound. The store may be changed
 /// during the iteration.
 pub fn range<'a>(from: &[u8], to: &'a [u8]) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> + 'a {
-    let (mut from, mut entry) = (from.to_vec(), Vec::new());
+    let (mut from, mut entry) = (from.to_vec(), alloc::vec![0; RANGE_BUFFER]);
     core::iter::from_fn(move || {
         if !fill(&mut entry, |buf| host::range(&from, to, buf)) {
             return None;

@@ -122,6 +122,7 @@ export const forms = new Map<string, FormField[]>(
       text("before", "Or second input earlier by", "0s"),
       text("after", "And later by", "0s"),
       text("grace", "Grace period", "None"),
+      text("max_lag", "Most lag of a record", "Its interval"),
       { type: "number", name: "max_matches", label: "Most partners of a record", hint: "10000" },
       choice("late", "If a record is late", "reject", "drop", "route"),
       text("late_topic", "Topic for late records"),

@@ -1,0 +1,125 @@
+//! A run is one stored value with records that have the same join key and side, and are close in time.
+
+/// A run grows up to this size. A larger record is alone in its run.
+pub const RUN_BYTES: usize = 4096;
+/// The first byte of a run whose records have headers. Otherwise that byte is the status of the only record.
+const SEVERAL: u8 = 2;
+/// The status, the position and the length of the value.
+const HEADER: usize = 1 + 16 + 4;
+
+/// The place of a record among those with its join key and side.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Position {
+    pub at: i64,
+    pub offset: i64,
+}
+
+impl Position {
+    pub fn write(self, to: &mut Vec<u8>) {
+        to.extend_from_slice(&self.at.to_be_bytes());
+        to.extend_from_slice(&self.offset.to_be_bytes());
+    }
+
+    pub fn read(bytes: &[u8]) -> Self {
+        Position { at: integer(bytes), offset: integer(&bytes[8..]) }
+    }
+}
+
+pub fn integer(bytes: &[u8]) -> i64 {
+    i64::from_be_bytes(bytes[..8].try_into().expect("eight bytes"))
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub enum Status {
+    Unmatched = 0,
+    Matched = 1,
+    /// It was emitted as unmatched, and has no value any more.
+    Reported = 2,
+}
+
+/// A record in a run.
+#[derive(Clone, Copy)]
+pub struct Member {
+    pub status: Status,
+    pub position: Position,
+    /// The indexes of its status, of its value and of the next record.
+    start: usize,
+    value: usize,
+    end: usize,
+}
+
+/// Records in the order of their arrival.
+pub struct Run {
+    pub bytes: Vec<u8>,
+    /// The position of the first record, which identifies the run.
+    pub anchor: Position,
+}
+
+impl Run {
+    pub fn new(position: Position, status: Status, value: &[u8]) -> Self {
+        let mut run = Run { bytes: Vec::with_capacity(value.len() + 2 * HEADER), anchor: position };
+        if Run::takes(0, value) {
+            run.bytes.push(SEVERAL);
+            run.push(position, status, value);
+        } else {
+            run.bytes.push(status as u8);
+            run.bytes.extend_from_slice(value);
+        }
+        run
+    }
+
+    /// Reads a run whose records have headers.
+    pub fn of_several(bytes: Vec<u8>) -> Self {
+        Run { anchor: Position::read(&bytes[2..]), bytes }
+    }
+
+    /// Reports whether a run of a size has room for a value.
+    pub fn takes(size: usize, value: &[u8]) -> bool {
+        size + HEADER + value.len() < RUN_BYTES
+    }
+
+    pub fn push(&mut self, position: Position, status: Status, value: &[u8]) {
+        self.bytes.reserve(2 * HEADER + value.len());
+        self.bytes.push(status as u8);
+        position.write(&mut self.bytes);
+        self.bytes.extend_from_slice(&(value.len() as u32).to_be_bytes());
+        self.bytes.extend_from_slice(value);
+    }
+
+    pub fn members(&self) -> impl Iterator<Item = Member> + '_ {
+        let status =
+            |start: usize| [Status::Unmatched, Status::Matched, Status::Reported][usize::from(self.bytes[start])];
+        let read = move |start: usize| {
+            let header = self.bytes.get(start..start + HEADER)?;
+            let length = u32::from_be_bytes(header[HEADER - 4..].try_into().expect("four bytes")) as usize;
+            let (position, value) = (Position::read(&header[1..]), start + HEADER);
+            Some(Member { status: status(start), position, start, value, end: value + length })
+        };
+        let first = match self.bytes[0] {
+            SEVERAL => read(1),
+            _ => Some(Member { status: status(0), position: self.anchor, start: 0, value: 1, end: self.bytes.len() }),
+        };
+        std::iter::successors(first, move |member| read(member.end))
+    }
+
+    pub fn value(&self, member: Member) -> &[u8] {
+        &self.bytes[member.value..member.end]
+    }
+
+    pub fn set_matched(&mut self, member: Member) {
+        self.bytes[member.start] = Status::Matched as u8;
+    }
+
+    /// Gives the chosen records the status `Reported`.
+    pub fn set_reported(&mut self, chosen: impl Fn(Member) -> bool) {
+        let mut new = Run { bytes: vec![SEVERAL], anchor: self.anchor };
+        for member in self.members() {
+            if chosen(member) {
+                new.push(member.position, Status::Reported, b"");
+            } else {
+                new.push(member.position, member.status, self.value(member));
+            }
+        }
+        *self = new;
+    }
+}

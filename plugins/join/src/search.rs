@@ -1,0 +1,101 @@
+//! Finds the stored partners of a record, in steps of a bounded size.
+
+use crate::config::Interval;
+use crate::run::{Member, Position, Status, RUN_BYTES};
+use crate::store::{Id, Layout, Newest, Store, Stored};
+
+/// One step visits at most this many records, and ends after reading or emitting this many bytes.
+const STEP_RECORDS: usize = 256;
+const STEP_BYTES: usize = 2 << 20;
+
+/// How far the search for a record's partners has come.
+#[derive(Clone, Copy)]
+pub struct Cursor {
+    /// The first run that it has not finished.
+    pub next: Position,
+    /// The records of that run that it has visited.
+    pub skip: u8,
+    pub matches: u64,
+}
+
+/// The result of one step.
+#[derive(Default)]
+pub struct Found {
+    pub runs: Vec<Stored>,
+    /// In the order of their positions, each with the index of its run.
+    pub partners: Vec<(Member, usize)>,
+    /// Of all steps so far.
+    pub matches: u64,
+    /// Where the next step begins.
+    pub rest: Option<Cursor>,
+}
+
+/// The search for the partners of one record.
+pub struct Search<'a> {
+    id: Id<'a>,
+    /// What each pair adds to its partner's value.
+    own_bytes: usize,
+    earliest: i64,
+    latest: i64,
+    layout: Layout,
+}
+
+impl<'a> Search<'a> {
+    pub fn new(id: Id<'a>, value: &[u8], interval: Interval, store: &mut Store) -> Self {
+        let (earliest, latest) = interval.partners(id.side, id.position.at);
+        let layout = store.layout(interval.spread());
+        Search { id, own_bytes: 2 * id.key.len() + value.len(), earliest, latest, layout }
+    }
+
+    /// Takes the first step.
+    pub fn begin(&self, store: &mut Store) -> Found {
+        let from = self.id.opposite((self.earliest - self.layout.spread).max(0));
+        match store.newest(from) {
+            Newest { open: None, sealed: 0 } if !self.layout.uncounted => Found::default(),
+            Newest { open: Some(run), sealed: 0 } if !self.layout.uncounted && self.own_bytes <= RUN_BYTES => {
+                let mut partners: Vec<_> = run.members().filter(|&m| self.is_partner(m)).map(|m| (m, 0)).collect();
+                partners.sort_unstable_by_key(|(member, _)| member.position);
+                Found {
+                    matches: partners.len() as u64,
+                    runs: vec![Stored { run, sealed: Some(0) }],
+                    partners,
+                    rest: None,
+                }
+            }
+            newest => {
+                store.seal(from, newest); // later, it could be sealed behind the cursor
+                self.step(Cursor { next: from.position, skip: 0, matches: 0 }, store)
+            }
+        }
+    }
+
+    /// Takes a step through the sealed runs.
+    pub fn step(&self, mut cursor: Cursor, store: &mut Store) -> Found {
+        let (mut found, mut visited, mut bytes) = (Found::default(), 0, 0);
+        let (other, last) = (self.id.opposite(0), self.latest + self.layout.spread);
+        while let Some(stored) = found.rest.is_none().then(|| store.first(other.with(cursor.next), last)).flatten() {
+            let anchor = stored.run.anchor;
+            for (index, member) in stored.run.members().enumerate().skip(cursor.skip.into()) {
+                if visited == STEP_RECORDS || bytes >= STEP_BYTES {
+                    found.rest = Some(Cursor { next: anchor, skip: index as u8, ..cursor });
+                    break;
+                }
+                (visited, bytes) = (visited + 1, bytes + self.own_bytes + stored.run.value(member).len());
+                if self.is_partner(member) {
+                    cursor.matches += 1;
+                    found.partners.push((member, found.runs.len()));
+                }
+            }
+            (cursor.next, cursor.skip) = (Position { offset: anchor.offset + 1, ..anchor }, 0);
+            found.runs.push(stored);
+        }
+        found.partners.sort_unstable_by_key(|(member, _)| member.position);
+        Found { matches: cursor.matches, ..found }
+    }
+
+    fn is_partner(&self, member: Member) -> bool {
+        member.status != Status::Reported
+            && member.position.offset < self.id.position.offset
+            && (self.earliest..=self.latest).contains(&member.position.at)
+    }
+}
