@@ -138,7 +138,7 @@ func (c *Catalog) UserTopic(name string) (*TopicState, error) {
 		return t.Now(), nil
 	}
 	if v := tab.Views.Get(name); v != nil {
-		return nil, errcode.New(errcode.ViewReadOnly, "%q is a view of topic %q and read-only; produce to the topic", name, v.Meta.Topic)
+		return nil, errcode.New(errcode.ViewReadOnly, "%q is a view of topic %q and cannot be used here; specify the topic", name, v.Meta.Topic)
 	}
 	return nil, unknownTopic(name)
 }

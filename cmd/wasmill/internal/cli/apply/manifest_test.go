@@ -132,6 +132,7 @@ func TestBadTextNamesItsLine(t *testing.T) {
 	for text, want := range map[string]string{
 		"topics: []\n---\n\ufefftopic: []":         `:3: unknown key "topic"; did you mean "topics"?`,
 		"topics:\n- name: a\n  name: b":            `:3: the key "name" is already on line 2`,
+		"topics: []\ntopics: []":                   `:2: the section "topics" is already on line 1; merge them, or put a line with ---`,
 		"topics:\n  name: a":                       ":2: topics must be a list, not a mapping",
 		"topics:\n- partitions: 1":                 `:2: the key "name" is missing`,
 		"topics:\n- {name: a, replication: 70000}": ":2: replication is out of range",

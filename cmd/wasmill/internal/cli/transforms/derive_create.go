@@ -55,7 +55,7 @@ func (a commands) deriveCreate() *cobra.Command {
 	f.register(cmd, a.Env)
 	condition.registerPut(cmd)
 	fl := cmd.Flags()
-	fl.StringVarP(&f.topic, "topic", "t", "", "source topic")
+	fl.StringVarP(&f.topic, "topic", "t", "", "source topic; for several, use --input")
 	fl.StringArrayVar(&f.inputs, "input", nil, "one of several source topics, as TOPIC or, for join, TOPIC:KEY such as orders:value.id (repeatable)")
 	fl.StringVarP(&f.output, "output", "o", "", "output topic for records that no stage routes elsewhere")
 	fl.StringVar(&f.startFrom, "start-from", "", "earliest (default), latest, an offset, a time, or a relative time (-1h); applies only at creation")
@@ -84,7 +84,7 @@ func (f *derivationFlags) spec(cmd *cobra.Command, a commands) (spec client.Deri
 		return spec, false, exit.Usagef(cmd, "specify either --topic, or --input for each of several sources")
 	}
 	if spec.Topic == "" && len(spec.Inputs) == 0 || spec.Output == "" {
-		return spec, false, exit.Usagef(cmd, "specify the topics with --topic and --output")
+		return spec, false, exit.Usagef(cmd, "specify the source with --topic or --input, and the output with --output")
 	}
 	start := cmp.Or(f.startFrom, spec.StartFrom)
 	if start != "" {

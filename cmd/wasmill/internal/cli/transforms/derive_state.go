@@ -1,7 +1,6 @@
 package transforms
 
 import (
-	"encoding/base64"
 	"io"
 	"strconv"
 	"strings"
@@ -16,6 +15,11 @@ import (
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
+const stateHelp = `Show one key, or a range of keys, of a derivation's state as of its last checkpoint.
+
+Binary keys and values are quoted, with escapes such as \x00; --json has them in Base64. The keys of a join
+only begin with the join key, so find them with --prefix.`
+
 func (a commands) deriveState() *cobra.Command {
 	var q client.StateQuery
 	var prefix, after string
@@ -23,7 +27,7 @@ func (a commands) deriveState() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "state DERIVATION [KEY]",
 		Short:             "Show the state of a derivation",
-		Long:              "Show one key, or a range of keys, of a derivation's state as of its last checkpoint.",
+		Long:              stateHelp,
 		Example:           "  wasmill derive state totals alice\n  wasmill derive state totals --prefix alice@ --partition 0",
 		Args:              cmdline.Args(1, 2),
 		ValidArgsFunction: a.Arguments(completion.Derivations),
@@ -72,10 +76,11 @@ func (a commands) showState(w io.Writer, state *client.DerivationState) error {
 	return display.Render(w, t)
 }
 
+// stateText quotes what is not plain text, so that the printable parts of a binary key or value stay readable.
 func stateText(text *string, binary []byte) string {
 	switch {
 	case text == nil:
-		return "base64:" + base64.StdEncoding.EncodeToString(binary)
+		return strconv.Quote(string(binary))
 	case strings.ContainsFunc(*text, unicode.IsControl):
 		return strconv.Quote(*text)
 	}

@@ -20,3 +20,15 @@ func TestDerivationState(t *testing.T) {
 		}
 	}
 }
+
+func TestStateText(t *testing.T) {
+	for want, got := range map[string]string{
+		`Köln "1"`:              stateText(new(`Köln "1"`), nil),
+		`"\x01{}"`:              stateText(new("\x01{}"), nil),
+		`"order-7\x00\xa2\x1b"`: stateText(nil, []byte("order-7\x00\xa2\x1b")),
+	} {
+		if got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

@@ -153,6 +153,9 @@ func (p *parser) expandMapping(file string, n *yaml.Node, depth int) *yaml.Node 
 			merged = append(merged, value.Content...)
 		case key.ShortTag() == "!!merge":
 			merged = append(merged, value)
+		case duplicate && depth == 0 && value.Kind == yaml.SequenceNode:
+			p.fail(Position{file, key.Line}, "the section %.64q is already on line %d; merge them, or put a line with --- between them",
+				key.Value, first)
 		case duplicate:
 			p.fail(Position{file, key.Line}, "the key %.64q is already on line %d; remove or merge one of them", key.Value, first)
 		default:
