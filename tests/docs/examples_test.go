@@ -206,3 +206,22 @@ func TestBrokenExamplesAreFound(t *testing.T) {
 		})
 	}
 }
+
+// TestRecipesHaveExamples fails for a page among the index's recipes of which TestShellExamples would check no output.
+func TestRecipesHaveExamples(t *testing.T) {
+	pages := map[string]page{}
+	for _, p := range readPages(t, repository) {
+		pages[p.path] = p
+	}
+	_, recipes, _ := strings.Cut(pages["docs/README.md"].prose, "\n## Recipes\n")
+	recipes, _, _ = strings.Cut(recipes, "\n## ")
+	links := link.FindAllStringSubmatch(recipes, -1)
+	if len(links) == 0 {
+		t.Fatal("docs/README.md lists no recipes")
+	}
+	for _, m := range links {
+		if s, err := newScript(pages["docs/"+m[1]]); err != nil || len(s.expected) == 0 {
+			t.Errorf("the recipe %s runs no command with a '# prints:' comment (error: %v)", m[1], err)
+		}
+	}
+}
