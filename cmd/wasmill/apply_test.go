@@ -303,6 +303,8 @@ views:
 `
 	s.want(2, stages+"topics: [{name: in}]", line, ":5: stage 0 needs topic rows")
 	s.want(2, stages+"topics: [{name: in}, {name: rows}]", line, ":5: topic rows cannot be a table")
+	s.want(2, stages+topics+"\nderivations: [{name: d, topic: joined, output: in, stages: [{module: own}]}]", line,
+		"derivation d needs a topic, but joined is a view")
 	s.want(0, stages+topics, line)
 	s.want(0, stages+topics, "diff -f -")
 	s.want(2, stages+"topics: [{name: in}]", line+" --prune", "--prune would delete it")

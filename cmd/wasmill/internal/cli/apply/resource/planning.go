@@ -88,6 +88,11 @@ func (s *Setup) All(ctx context.Context, kind string) (map[string]Resource, erro
 
 // Missing describes a resource that a reference does not find, and the remedy.
 func (s *Setup) Missing(ctx context.Context, ref Ref) string {
+	if ref.Kind == KindTopic {
+		if view, _ := s.Find(ctx, Ref{KindView, ref.Name}); view != nil { // only the hint depends on it
+			return fmt.Sprintf("a topic, but %s is a view; name its topic, and repeat its stages if they should apply", ref.Name)
+		}
+	}
 	all, _ := s.All(ctx, ref.Kind) // only the hint depends on it
 	where := "which is not declared"
 	if !s.Cluster.Temporary {
