@@ -154,6 +154,10 @@ func (t *task) publish() {
 			r.WaitingFor = t.ticker.waitingFor
 		}
 	}
+	// Like Lane.Source, the report ignores a time in the future. A replaced version may still write earlier records.
+	if at := t.pipeline.OutputBound(t.table); 0 < at && at <= time.Now().UnixMilli() && t.plan.Version == t.meta.Version {
+		r.Lane.Output = max(r.Lane.Output, at)
+	}
 	t.bulletin.mu.Lock()
 	defer t.bulletin.mu.Unlock()
 	t.bulletin.valid, t.bulletin.report, t.bulletin.lane = true, r, t.lane

@@ -112,7 +112,7 @@ func (t *task) tick(ctx context.Context) error {
 	if idleAt := t.lane.lastRecord.Add(idleTimeout(t.meta)); !t.plan.Held && idleAt.After(k.wake) {
 		k.wake = idleAt
 	}
-	if !slices.ContainsFunc(stages, func(s *state.Stage) bool { return s.NextTimer() <= min(s.Target(tick.Tick), math.MaxInt64-1) }) {
+	if !t.pipeline.Fires(t.table, tick.Tick) {
 		tick.Elapsed = 0
 		if now.Sub(k.advanced) < tickEvery || !slices.ContainsFunc(stages, func(s *state.Stage) bool { return s.Target(tick.Tick) > s.Time() }) {
 			return nil

@@ -29,7 +29,7 @@ func (all steps) joinAt() int {
 // keepJoinTimes reports whether there is a join, and the stages after it are known to keep timestamps.
 func (all steps) keepJoinTimes() bool {
 	at := all.joinAt()
-	return at >= 0 && !slices.ContainsFunc(all[at+1:], func(s step) bool { return s.plugin == "" || s.StateName != "" || s.SetsTimestamps })
+	return at >= 0 && !slices.ContainsFunc(all[at+1:], func(s step) bool { return !s.keepsTimestamps() })
 }
 
 // forInput returns the stages as the records of one input pass them. A join decodes values of any format, and writes JSON

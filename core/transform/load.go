@@ -45,6 +45,8 @@ type Spec struct {
 	Tail    bool
 	// Inputs are those of a derivation that has several. Topic is then the one to run on, except in a tail.
 	Inputs []metadata.Input
+	// PassesTime gives the stages their pipeline.Timing. It must not change while a state lasts.
+	PassesTime bool
 }
 
 // Unloaded returns the pipeline of s in a state in which it refuses all records with err.
@@ -270,6 +272,9 @@ func (l *Loader) compileStages(
 		l.setInputCodecs(ctx, spec, all, i, &stages[i])
 		stages[i].Rekeys, stages[i].CheckRekey = all[i].followsTombstones(), l.checkTombstones(spec, all, i)
 		stages[i].ComparesKeys, stages[i].InSourceTime = shuffle.GetsSourceKeys(described, i), all[:i].keepJoinTimes()
+		if spec.PassesTime {
+			stages[i].Timing = all[i].timing(stages[i].Config)
+		}
 	}
 	tables, err := l.bindTables(image, spec, all.forInput(spec.input()), stages)
 	if err != nil {

@@ -1,5 +1,10 @@
 package transform
 
+import (
+	"github.com/wasmill/wasmill/wasm/pipeline"
+	"github.com/wasmill/wasmill/wasm/state"
+)
+
 // StateNames returns the names under which the stateful stages keep their state, in order.
 func (p *Pipeline) StateNames() []string {
 	if p == nil || p.run == nil {
@@ -7,3 +12,14 @@ func (p *Pipeline) StateNames() []string {
 	}
 	return p.run.StateNames()
 }
+
+// OutputBound is pipeline.Pipeline.OutputBound. table may be nil.
+func (p *Pipeline) OutputBound(table *state.Table) int64 {
+	if p.run == nil || table == nil {
+		return pipeline.Unbounded
+	}
+	return p.run.OutputBound(table)
+}
+
+// Fires is pipeline.Pipeline.Fires, for a pipeline that has StateNames.
+func (p *Pipeline) Fires(table *state.Table, tick state.Tick) bool { return p.run.Fires(table, tick) }

@@ -62,6 +62,8 @@ type StageSpec struct {
 	PlainKeys bool
 	// InSourceTime means that the source's watermark holds for the stage's input, although earlier stages change timestamps.
 	InSourceTime bool
+	// Timing lets the stream time of later stages follow that of this stage, or of those before it.
+	Timing Timing
 	// Counters are the metrics of a stateful module that are stored with its state.
 	Counters []string
 	// TimerBytes, unless 0, lowers what the timers after one source record may produce.
@@ -184,6 +186,7 @@ type stage struct {
 	decodedKeys  bool // see abi.ExportDecodedKeys
 	plainKeys    bool // see StageSpec.PlainKeys
 	inSourceTime bool // see StageSpec.InSourceTime
+	timing       Timing
 	counters     []string
 	pauseCode    uint16
 
@@ -262,8 +265,8 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 		breaker: breaker{observer: pool.Observer(), module: s.label()}, log: failureLog{noReasons: noLog}, stateful: stateful,
 		plainOutputs: stateful && slices.Contains(m.Info().Exports, abi.ExportPlainOutputs),
 		decodedKeys:  slices.Contains(m.Info().Exports, abi.ExportDecodedKeys),
-		inSourceTime: s.InSourceTime,
-		plainKeys:    s.PlainKeys, counters: s.Counters, pauseCode: s.PauseCode, timerBytes: cmp.Or(s.TimerBytes, maxTimerBytes),
+		inSourceTime: s.InSourceTime, timing: s.Timing,
+		plainKeys: s.PlainKeys, counters: s.Counters, pauseCode: s.PauseCode, timerBytes: cmp.Or(s.TimerBytes, maxTimerBytes),
 	}, nil
 }
 

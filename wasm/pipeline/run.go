@@ -94,10 +94,11 @@ type run struct {
 
 	tables stageTables // of current
 
-	state      *State // nil unless a stage is stateful
-	stateBytes int    // changed by the run
-	overdue    *int64 // after a tick, the first timer that is due in an earlier stage and has not fired
-	nth        int    // in a stateful stage: calls so far for the same source record
+	state      *State  // nil unless a stage is stateful
+	stateBytes int     // changed by the run
+	overdue    *int64  // after a tick, the first timer that is due in an earlier stage and has not fired
+	bounds     []bound // of the input of current, in source order
+	nth        int     // in a stateful stage: calls so far for the same source record
 }
 
 // stage takes all records of r.from through s.
@@ -112,6 +113,9 @@ func (r *run) stage(s *stage) error {
 	}
 	if err != nil || r.aborted != nil {
 		return cmp.Or(err, r.aborted)
+	}
+	if !s.timing.Known {
+		r.bounds = nil
 	}
 	r.outcome.Fuel, r.outcome.Took = r.use.Fuel, r.use.Took
 	if r.in.Trial != nil {

@@ -86,86 +86,149 @@ func (r *run) inRange(source int32) bool {
 	return r.state.Begin <= at && at < r.state.End
 }
 
+// statefulRun is the part of a run that one stateful stage takes.
+type statefulRun struct {
+	*run
+	st       *state.Stage
+	one      set     // the input of a call
+	followed bool    // a later stage may use its bounds
+	passed   []bound // of its outputs
+
+	// For the source record at hand:
+	timerBytes int   // what the timers have produced
+	input      int64 // the bound of the stage's input
+}
+
 // statefulCalls takes each record of r.from through the stage, followed by the timers that are due.
 func (r *run) statefulCalls() error {
 	r.detail()
 	all, base, st := r.from, r.call.BaseTimestamp, r.state.Table.Stage(r.current.stateName)
 	r.call.State = st
 	st.Counters.Track(r.current.counters)
+	st.NoteDelay(r.current.timing.Delay)
 	defer r.current.pool.Reserve(&r.use)()
 	defer func() { r.from, r.call.State, r.call.Timer, r.call.BaseTimestamp, r.nth = all, nil, false, base, 0 }()
-	one := set{sources: []int32{-1}, intact: []bool{false}, timed: []bool{false}}
-	timerBytes, tick, idleTo := 0, r.state.Tick, int64(math.MinInt64)
+	names := r.pipeline.stateNames
+	s := statefulRun{
+		run: r, st: st, one: set{sources: []int32{-1}, intact: []bool{false}, timed: []bool{false}},
+		followed: r.current.timing.Known && r.current.stateName != names[len(names)-1],
+	}
+	tick, idleTo := r.state.Tick, int64(math.MinInt64)
 	if tick != nil {
 		idleTo = st.Target(*tick) // before the outputs of earlier stages' timers, which include the elapsed time already
 	}
 	for i := range all.records {
-		source := int32(i)
-		if all.sources != nil {
-			source = all.sources[i]
-		}
-		if !r.inRange(source) {
-			continue
-		}
-		if source != one.sources[0] {
-			r.nth, timerBytes = 0, 0
-		}
-		one.records, one.sources[0], one.intact[0] = all.records[i:i+1], source, all.intact == nil || all.intact[i]
-		one.timed[0] = len(all.timed) > 0 && all.timed[i]
-		r.from, r.call.Timer = one, false
-		if _, err := r.statefulCall(st); err != nil {
+		if err := s.take(&all, i); err != nil {
 			return err
 		}
-		if err := r.fireTimers(st, &timerBytes); err != nil {
-			return err
-		}
+	}
+	if err := s.followBounds(math.MaxInt32); err != nil {
+		return err
 	}
 	if tick != nil && r.inRange(0) {
-		r.from, one.sources[0] = one, 0
-		if err := r.applyTick(st, idleTo, &timerBytes); err != nil {
+		if err := s.applyTick(idleTo); err != nil {
 			return err
 		}
 	}
+	r.bounds = s.passed
 	st.Flush()
 	return r.state.Table.Err()
 }
 
-// applyTick advances a stage by the run's tick, at least to idleTo. It stops before the overdue timers of earlier stages, whose
-// outputs would otherwise be late.
-func (r *run) applyTick(st *state.Stage, idleTo int64, produced *int) error {
-	rest := *r.state.Tick
-	rest.Elapsed = 0
-	to := max(idleTo, st.Target(rest))
-	if r.overdue != nil {
-		to = min(to, *r.overdue-1) // the result of a window is that much older than its timer
+// enter prepares the calls for a source record.
+func (s *statefulRun) enter(source int32) {
+	if source != s.one.sources[0] {
+		s.one.sources[0], s.nth, s.timerBytes, s.input = source, 0, 0, Unbounded
 	}
-	st.Advance(to)
-	if err := r.fireTimers(st, produced); err != nil || *produced < r.current.timerBytes {
+	s.from = s.one
+}
+
+// take processes record i of the stage's input, unless it belongs to another run.
+func (s *statefulRun) take(all *set, i int) error {
+	source := int32(i)
+	if all.sources != nil {
+		source = all.sources[i]
+	}
+	if !s.inRange(source) {
+		return nil
+	}
+	if err := s.followBounds(source); err != nil {
 		return err
 	}
-	if next := st.NextTimer(); next <= st.Time() {
-		r.overdue = &next
+	s.one.records, s.one.intact[0] = all.records[i:i+1], all.intact == nil || all.intact[i]
+	s.one.timed[0], s.call.Timer = len(all.timed) > 0 && all.timed[i], false
+	s.enter(source)
+	if _, err := s.statefulCall(s.st); err != nil {
+		return err
+	}
+	return s.fireTimers()
+}
+
+// followBounds advances the stage by the bounds that earlier stages have reached with the source records before end.
+func (s *statefulRun) followBounds(end int32) error {
+	for ; len(s.bounds) > 0 && s.bounds[0].source < end; s.bounds = s.bounds[1:] {
+		s.enter(s.bounds[0].source)
+		s.input = s.bounds[0].at
+		s.st.Advance(s.input)
+		if err := s.fireTimers(); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-// fireTimers calls the stage for the timers that are due, until produced reaches the stage's limit. r.from must have room
-// for one record.
-func (r *run) fireTimers(st *state.Stage, produced *int) error {
-	for *produced < r.current.timerBytes {
-		key, at, due := st.PopTimer()
+// applyTick advances the stage by the run's tick, at least to idleTo. It stops before the overdue timers of earlier stages, whose
+// outputs would otherwise be late.
+func (s *statefulRun) applyTick(idleTo int64) error {
+	rest := *s.state.Tick
+	rest.Elapsed = 0
+	to := max(idleTo, s.st.Target(rest))
+	if s.overdue != nil {
+		to = min(to, *s.overdue-1) // the result of a window is that much older than its end
+	}
+	s.enter(0)
+	s.st.Advance(to)
+	if err := s.fireTimers(); err != nil || s.timerBytes < s.current.timerBytes {
+		return err
+	}
+	if next := s.st.NextTimer(); next <= s.st.Time() {
+		s.overdue = new(next - s.st.Delay())
+	}
+	return nil
+}
+
+// fireTimers calls the stage for the timers that are due, until they have produced the stage's limit.
+func (s *statefulRun) fireTimers() error {
+	for s.timerBytes < s.current.timerBytes {
+		key, at, due := s.st.PopTimer()
 		if !due {
-			break
+			s.passBound(s.st.Time())
+			return nil
 		}
-		r.from.records = []record.Record{{Key: key, Timestamp: at, OffsetDelta: noOffset}}
-		r.from.intact[0], r.call.Timer = false, true
-		size, err := r.statefulCall(st)
+		s.from.records = []record.Record{{Key: key, Timestamp: at, OffsetDelta: noOffset}}
+		s.from.intact[0], s.call.Timer = false, true
+		size, err := s.statefulCall(s.st)
 		if err != nil {
 			return err
 		}
-		*produced += size + timerItemBytes + len(key)
+		s.timerBytes += size + timerItemBytes + len(key)
 	}
+	s.passBound(firedUntil(s.st))
 	return nil
+}
+
+// passBound notes the bound of the stage's outputs after the source record at hand. All timers up to fired have fired.
+func (s *statefulRun) passBound(fired int64) {
+	if !s.followed {
+		return
+	}
+	b := bound{s.one.sources[0], s.current.timing.bound(s.st, s.input, fired)}
+	if last := len(s.passed) - 1; last >= 0 && s.passed[last].source == b.source {
+		s.passed = s.passed[:last]
+	}
+	if b.at != Unbounded {
+		s.passed = append(s.passed, b)
+	}
 }
 
 // statefulCall processes the only record of r.from, and returns the size of what it has produced.

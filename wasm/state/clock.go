@@ -1,6 +1,9 @@
 package state
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // unknown is the time before all timestamps.
 const unknown = math.MinInt64
@@ -10,6 +13,7 @@ type clock struct {
 	time      int64  // stream time
 	seen      int64  // greatest timestamp passed to BeginHeld
 	shifted   bool   // a record passed to BeginHeld had another timestamp than its source record
+	delay     int64  // greatest argument of NoteDelay
 	timerFrom string // no timer has a smaller stored key
 	timerAt   int64  // no timer is due earlier
 }
@@ -62,6 +66,12 @@ func (s *Stage) Target(t Tick) int64 {
 // Advance moves stream time forward to a Target.
 func (s *Stage) Advance(to int64) { s.time = max(s.time, to) }
 
+// NoteDelay records that the outputs of new timers are up to this much older than the timers.
+func (s *Stage) NoteDelay(ms int64) { s.delay = max(s.delay, ms) }
+
+// Delay returns the greatest delay so far. A timer that was set under earlier settings may still be pending.
+func (s *Stage) Delay() int64 { return s.delay }
+
 // NextTimer returns the time of the first timer, or math.MaxInt64 if there is none.
 func (s *Stage) NextTimer() int64 {
 	if s.timerAt != never && s.table.get([]byte(s.timerFrom)) == nil { // a search would sort all changed keys
@@ -71,19 +81,31 @@ func (s *Stage) NextTimer() int64 {
 }
 
 func (c *clock) encode() []byte {
-	stored := appendTime(make([]byte, 0, heldClockBytes), c.time)
-	if c.seen == unknown {
-		return stored
+	stored := appendTime(make([]byte, 0, heldClockBytes+timeBytes), c.time)
+	if c.seen != unknown {
+		stored = append(appendTime(stored, c.seen), 0)
+		if c.shifted {
+			stored[2*timeBytes] = 1
+		}
 	}
-	if stored = appendTime(stored, c.seen); c.shifted {
-		return append(stored, 1)
+	if c.delay > 0 {
+		stored = appendTime(stored, c.delay)
 	}
-	return append(stored, 0)
+	return stored
+}
+
+// validClock reports whether a stored clock has a length that encode gives it.
+func validClock(stored []byte) bool {
+	return slices.Contains([]int{timeBytes, 2 * timeBytes, heldClockBytes, heldClockBytes + timeBytes}, len(stored))
 }
 
 func (c *clock) decode(stored []byte) {
 	c.time = timeOf(stored)
-	if len(stored) == heldClockBytes {
-		c.seen, c.shifted = timeOf(stored[timeBytes:]), stored[2*timeBytes] != 0
+	rest := stored[timeBytes:]
+	if len(stored) >= heldClockBytes {
+		c.seen, c.shifted, rest = timeOf(rest), rest[timeBytes] != 0, stored[heldClockBytes:]
+	}
+	if len(rest) > 0 {
+		c.delay = timeOf(rest)
 	}
 }

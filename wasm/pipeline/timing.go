@@ -1,0 +1,79 @@
+package pipeline
+
+import (
+	"math"
+
+	"github.com/wasmill/wasmill/wasm/state"
+)
+
+// A window that has reached a stream time has no further results before that time minus its grace period. This bound passes
+// through the later stages and advances their stream time, also if no record passes with it.
+
+// Unbounded is the bound of outputs that may have any timestamp.
+const Unbounded = math.MinInt64
+
+// Timing is a promise about the timestamps of a stage's outputs. The zero value promises nothing.
+//
+// A promise moves the results of later stages to earlier source records. It must therefore be the same in every run of
+// those records.
+type Timing struct {
+	// Known means that an output has the timestamp of its record, or one that is at least its timer's time - Delay - 1.
+	Known bool
+	// OnlyTimers means that records have no outputs.
+	OnlyTimers bool
+	Delay      int64 // ms
+}
+
+// bound says that no record with a timestamp before at follows those of a source record.
+type bound struct {
+	source int32
+	at     int64
+}
+
+// bound returns the least timestamp of a stateful stage's further outputs, given that of its input. All timers up to
+// fired have fired.
+func (t Timing) bound(st *state.Stage, input, fired int64) int64 {
+	delay := max(t.Delay, st.Delay())
+	switch {
+	case !t.Known || fired < Unbounded+delay:
+		return Unbounded
+	case t.OnlyTimers:
+		return fired - delay
+	}
+	return min(input, fired-delay)
+}
+
+// firedUntil returns the time up to which a stage has no timers left.
+func firedUntil(st *state.Stage) int64 {
+	return min(st.Time(), max(st.NextTimer(), math.MinInt64+1)-1)
+}
+
+// passBounds returns the bound of the pipeline's outputs. fired gets each stateful stage and the bound of its input, and
+// returns the time up to which its timers have fired.
+func (p *Pipeline) passBounds(table *state.Table, fired func(st *state.Stage, input int64) int64) int64 {
+	at := int64(Unbounded)
+	for _, s := range p.stages {
+		if s.stateful {
+			st := table.Stage(s.stateName)
+			at = s.timing.bound(st, at, fired(st, at))
+		} else if !s.timing.Known {
+			at = Unbounded
+		}
+	}
+	return at
+}
+
+// OutputBound returns the least timestamp that the last stage can still give a record, or Unbounded.
+func (p *Pipeline) OutputBound(table *state.Table) int64 {
+	return p.passBounds(table, func(st *state.Stage, _ int64) int64 { return firedUntil(st) })
+}
+
+// Fires reports whether a tick would fire a timer.
+func (p *Pipeline) Fires(table *state.Table, tick state.Tick) (fires bool) {
+	p.passBounds(table, func(st *state.Stage, input int64) int64 {
+		to := max(st.Target(tick), input)
+		fires = fires || st.NextTimer() <= min(to, math.MaxInt64-1)
+		return to
+	})
+	return fires
+}
