@@ -60,7 +60,7 @@ func split(key []byte) (stage []byte, kind byte, rest []byte) {
 func Valid(key, value []byte) bool {
 	switch _, kind, rest := split(key); kind {
 	case kindClock:
-		return value == nil || len(value) == timeBytes || len(value) == heldClockBytes
+		return value == nil || validClock(value)
 	case kindCount:
 		return value == nil || len(value) == 8
 	case kindTimer:
