@@ -43,6 +43,8 @@ type book struct {
 	known atomic.Bool // a task has resumed since this broker last ceased to lead the partition
 	// join is stored in the state, and not with the account. It is nil unless the task joins.
 	join atomic.Pointer[account.JoinCounts]
+	// reached is the offset at which the last replaced task has ended. Only Manager.Reconcile uses it.
+	reached int64
 
 	mu      sync.Mutex // guards the fields below
 	current balance
@@ -63,10 +65,13 @@ func (b *book) add(t account.Tally, d *metadata.Derivation, lost loss) {
 	b.current.tally.Add(t)
 }
 
-// noteJoin copies the counters from the stateful stages of a task, if its derivation joins.
-func (b *book) noteJoin(by *transform.Partitioning, stages []*state.Stage) {
-	if by.Joins && len(stages) > 0 {
-		b.join.Store(account.JoinCountsOf(stages[0].Counters.Total))
+// noteJoin copies the counters from the state of a task, if it joins. table may be nil.
+func (b *book) noteJoin(p *transform.Pipeline, table *state.Table) {
+	if !p.Partitioning().Joins || table == nil {
+		return
+	}
+	if names := p.StateNames(); len(names) > 0 {
+		b.join.Store(account.JoinCountsOf(table.Stage(names[0]).Counters.Total))
 	}
 }
 

@@ -129,16 +129,13 @@ func (t *task) withLane(position partition.Position) []partition.Position {
 
 // observe adds the source records from index first up to end, and their outputs, to the stretch's lane.
 func (s *stretch) observe(result *pipeline.Result, first, end int) {
-	times := streamtime.Times{Lane: s.reaches.Lane, Bounded: s.through.Partitioning().Joins}
-	times.Shifted = times.Shifted || s.through.SetsTimestamps()
+	times := streamtime.NewTimes(s.reaches.Lane, s.through.TimeTraits())
 	times.Observe(s.source, result, first, end, s.ticks())
-	// The time of a record is unknown if a stage drops it and timestamps are set. Such records would hold the watermark for ever.
-	timeless := s.through.SetsTimestamps() && s.table == nil && !times.HasOutput
+	timeless := times.Timeless() && s.table == nil // such records would hold the watermark for ever
 	if first < end && !s.ticks() && !timeless {
 		s.reaches.lastRecord = time.Now()
 	}
 	s.reaches.Lane = times.Lane
-	s.reaches.Shifted = s.reaches.Shifted && !s.through.Partitioning().Forwards
 }
 
 // publish makes the lane and the stream time as of the task's position available to report.
@@ -150,7 +147,7 @@ func (t *task) publish() {
 		}
 		if at := stage.NextTimer(); at != math.MaxInt64 {
 			r.Timer = r.Timer.Earlier(streamtime.Timer{Pending: true, At: at})
-			r.Buffering = (r.Lane.Shifted || r.Lane.Output == streamtime.Unknown) && !t.pipeline.Partitioning().Forwards
+			r.Buffering = (r.Lane.Shifted || r.Lane.Output == streamtime.Unknown) && !t.pipeline.TimeTraits().Forwards
 			r.WaitingFor = t.ticker.waitingFor
 		}
 	}

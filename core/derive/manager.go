@@ -44,8 +44,6 @@ type derivation struct {
 
 	locals map[int32]*localState // by source partition
 	books  map[int32]*book       // likewise
-	// reached has the offsets at which the tasks of the replaced derivation have ended.
-	reached map[int32]int64
 }
 
 // NewManager makes a manager that runs nothing yet.
@@ -117,7 +115,7 @@ func pipelineSpec(step *metadata.Derivation, version uint64) transform.Spec {
 // not run. The new one has no tasks yet, but remembers which partitions old has seen. The pipeline is compiled while old
 // still runs; old is stopped even if that fails.
 func (m *Manager) replace(ctx context.Context, old *derivation, spec Spec) *derivation {
-	d := &derivation{meta: spec.Derivation, partitions: -1, locals: map[int32]*localState{}, books: map[int32]*book{}, reached: map[int32]int64{}}
+	d := &derivation{meta: spec.Derivation, partitions: -1, locals: map[int32]*localState{}, books: map[int32]*book{}}
 	if old != nil && old.meta.Version == spec.Version && old.pipeline.Err() == nil && old.pipeline.Acquire() {
 		d.pipeline = old.pipeline
 	} else {
@@ -129,7 +127,7 @@ func (m *Manager) replace(ctx context.Context, old *derivation, spec Spec) *deri
 		d.partitions, d.sources, d.allHere, d.locals, d.books = old.partitions, old.sources, old.allHere, old.locals, old.books
 		old.stop()
 		for _, t := range old.tasks {
-			d.reached[t.number] = t.next.Load()
+			t.book.reached = t.next.Load()
 		}
 	}
 	d.sources = m.extendVersions(d.sources, spec) // Settled must consider every partition, even if no task starts
@@ -211,7 +209,7 @@ func (m *Manager) newTask(d *derivation, at SourceAt, saved *versions) *task {
 		t.start, _ = metadata.ParseStart(d.meta.StartFrom) // the metadata has no other
 	}
 	t.backlog.init(t)
-	t.settle(d.reached[at.Number])
+	t.settle(t.book.reached)
 	return t
 }
 

@@ -66,11 +66,13 @@ func (s *stretch) pauseBefore(faults []pipeline.Fault, offsetOf func(source int)
 // are neither written nor lost. A new version or a resume ends the pause.
 func (t *task) pauseFor(ctx context.Context, err error) bool {
 	paused, _ := errors.AsType[*pausedError](err)
-	place := fmt.Sprintf("partition %d", t.number)
+	place := account.Position{Partition: t.number}
 	if paused != nil {
-		place = paused.origin.PartitionName()
+		place = paused.origin
+	} else if len(t.meta.Inputs) > 0 && !t.meta.IsTail() {
+		place.Topic = t.meta.Topic
 	}
-	text := fmt.Sprintf("paused: %s: %v", place, err)
+	text := fmt.Sprintf("paused: %s: %v", place.PartitionName(), err)
 	if paused != nil && paused.version != 0 {
 		text += fmt.Sprintf(": %s; the record has passed the stages of version %d that precede the repartitioning: "+
 			"restore those stages while you correct this one, or replay the derivation", paused.message, paused.version)

@@ -253,7 +253,9 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 		return 0, strayError{*found}
 	}
 	s.outputs.SetCodec(x.Codec())
-	ctx = transform.WithInput(ctx, s.input())
+	if s.input() > 0 {
+		ctx = transform.WithInput(ctx, s.input())
+	}
 	in := transform.Input{Topic: sourceOf(s.meta, s.input()), Partition: s.number, Place: abi.PlaceDerivation, Leave: s.leave}
 	if s.through.Partitioning().Rekeys && s.Loader.Image().AgreedVersion() >= metadata.FlowVersion {
 		in.Rekey = (&tombstoneCheck{stretch: s, ctx: ctx, base: batch.BaseOffset()}).check

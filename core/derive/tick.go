@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
@@ -104,11 +105,14 @@ func (t *task) tick(ctx context.Context) error {
 	if time.Now().Before(k.wake) {
 		return nil
 	}
-	tick, now := t.nextTick(ctx), time.Now()
-	k.checked, k.wake = now, now.Add(watchEvery)
-	if onlyRecords { // the tick only fires the timers that are due
-		tick.Tick = state.Tick{Watermark: streamtime.Unknown}
+	var tick streamtime.Tick
+	if onlyRecords {
+		tick, k.waitingFor = newTick(t.meta, t.inflow().End), "a later record"
+	} else {
+		tick = t.nextTick(ctx)
 	}
+	now := time.Now()
+	k.checked, k.wake = now, now.Add(watchEvery)
 	if idleAt := t.lane.lastRecord.Add(idleTimeout(t.meta)); !t.plan.Held && idleAt.After(k.wake) {
 		k.wake = idleAt
 	}
@@ -121,6 +125,11 @@ func (t *task) tick(ctx context.Context) error {
 	return t.appendTick(ctx, tick, now)
 }
 
+// newTick returns a tick for a source offset that only fires the timers that are due.
+func newTick(d *metadata.Derivation, offset int64) streamtime.Tick {
+	return streamtime.Tick{Tick: state.Tick{Watermark: streamtime.Unknown}, Derivation: cmp.Or(d.FirstID, d.ID), Offset: offset}
+}
+
 // nextTick returns the tick that holds at the end of the source.
 func (t *task) nextTick(ctx context.Context) streamtime.Tick {
 	k := &t.ticker
@@ -130,7 +139,7 @@ func (t *task) nextTick(ctx context.Context) streamtime.Tick {
 	if t.meta.IdleTimeoutMS >= 0 {
 		w.Quiet = min(w.Quiet, accepting)
 	}
-	tick := streamtime.Tick{Derivation: cmp.Or(t.meta.FirstID, t.meta.ID), Offset: in.End}
+	tick := newTick(t.meta, in.End)
 	tick.Watermark, tick.Stalled = w.Time, w.Stalled
 	tick.Idle = k.tracker.Idle(w) && t.next.Load() >= in.End && !asOf.Before(t.lane.lastRecord)
 	idleFor := min(w.Quiet, time.Since(t.lane.lastRecord)) - idleTimeout(t.meta)

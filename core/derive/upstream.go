@@ -85,11 +85,15 @@ func (g graph) Upstream(id uint64) (streamtime.Upstream, bool) {
 	if d == nil || image.Topic(d.Topic) == nil {
 		return streamtime.Upstream{}, false
 	}
-	return streamtime.Upstream{
+	of := streamtime.Upstream{
 		ID: id, Name: d.Name, Topic: d.Topic, Partitions: image.Topic(d.Topic).Partitions,
 		Feeders: g.feeders(image, d), Advances: d.IdleTimeoutMS > 0 && !isLinked(image, d.Topic),
 		OneOfMany: len(d.Inputs) > 0 && !d.IsTail(),
-	}, true
+	}
+	if s := d.Declared().Shuffle; s != nil && !d.IsTail() {
+		of.Tail = s.ID
+	}
+	return of, true
 }
 
 func (g graph) Reports(ctx context.Context, of streamtime.Upstream) map[int32]streamtime.Report {

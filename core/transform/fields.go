@@ -18,6 +18,7 @@ type step struct {
 	*metadata.Stage
 	builtin.Plugin
 	plugin  string // the name of a built-in plugin, or ""
+	sha256  string // of the module
 	keyHash bool   // see serde.Stage.KeyHash
 	rekey   string // the setting "tombstones" of rekey or compute
 	since   int64  // see schema.Path.Since
@@ -46,7 +47,7 @@ func (l *Loader) describeAll(ctx context.Context, image *metadata.Image, stages 
 			config = s.Config
 		}
 		name := builtin.Name(hash)
-		all[i] = step{Stage: s, Plugin: builtin.Describe(name, config), plugin: name, keyHash: builtin.HashesKeys(name, config)}
+		all[i] = step{Stage: s, Plugin: builtin.Describe(name, config), plugin: name, sha256: m.SHA256, keyHash: builtin.HashesKeys(name, config)}
 		all[i].rekey, all[i].earlyRekey = builtin.Tombstones(name, config), builtin.KeepsTombstones(hash)
 	}
 	return all, nil

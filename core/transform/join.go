@@ -103,7 +103,7 @@ func configureJoin(spec Spec, s *pipeline.StageSpec) error {
 
 type inputKey struct{}
 
-// WithInput returns the context of a tail's run on the records of the input with an index.
+// WithInput returns the context of a tail's run on the records of the input with an index. The default is 0.
 func WithInput(ctx context.Context, index int) context.Context {
 	return context.WithValue(ctx, inputKey{}, index)
 }

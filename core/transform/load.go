@@ -170,15 +170,14 @@ func (l *Loader) compile(ctx context.Context, spec Spec, logger *slog.Logger) (_
 	p := newPipeline(spec.Version, nil, nil)
 	p.loader, p.output, p.allWrites = l, cmp.Or(spec.Output, spec.Topic), spec.AllWrites
 	p.encodesInput = spec.encodesInput()
+	var own compiled
 	if len(spec.Stages) > 0 || spec.Candidate == nil {
-		if p.run, p.tables, err = l.compileStages(ctx, spec, logger); err != nil {
+		if own, err = l.compileStages(ctx, spec, logger); err != nil {
 			return nil, err
 		}
 	}
-	from, to := spec.part()
-	loaded, _ := l.describeAll(ctx, l.Image(), spec.Stages[from:to]) // compileStages has reported the errors
-	p.setsTimestamps = slices.ContainsFunc(loaded, func(s step) bool { return s.SetsTimestamps })
-	if p.partitioning, err = l.partitioningOf(ctx, spec); err != nil {
+	p.run, p.tables, p.timeTraits = own.run, own.tables, own.steps.timeTraits(spec)
+	if p.partitioning, err = l.partitioningOf(ctx, spec, own.steps); err != nil {
 		p.Release()
 		return nil, err
 	}
@@ -198,18 +197,18 @@ func (l *Loader) compile(ctx context.Context, spec Spec, logger *slog.Logger) (_
 func (l *Loader) try(ctx context.Context, spec Spec, active *pipeline.Pipeline, logger *slog.Logger) (*rollout.Rollout, error) {
 	if !spec.Candidate.TakesRecords() {
 		return rollout.Compare(active, l.comparisons, func(ctx context.Context) (*pipeline.Pipeline, error) {
-			candidate, _, err := l.compileStages(ctx, spec.candidate(), logger)
+			candidate, err := l.compileStages(ctx, spec.candidate(), logger)
 			if err != nil && ctx.Err() == nil {
 				l.Logger.Warn("cannot load a candidate; comparison is suspended until it loads", "pipeline", spec.Name, "version", spec.Version, "error", err)
 			}
-			return candidate, err
+			return candidate.run, err
 		}), nil
 	}
-	candidate, _, err := l.compileStages(ctx, spec.candidate(), logger)
+	candidate, err := l.compileStages(ctx, spec.candidate(), logger)
 	if err != nil {
 		return nil, err
 	}
-	return rollout.Divide(active, candidate, rollout.Share{Percent: spec.Candidate.Percent, Partitions: spec.Candidate.Partitions}), nil
+	return rollout.Divide(active, candidate.run, rollout.Share{Percent: spec.Candidate.Percent, Partitions: spec.Candidate.Partitions}), nil
 }
 
 // comparedFuel is what a record may use of a candidate that is only compared, if its stage says nothing else: a tenth.
@@ -228,19 +227,24 @@ func (s Spec) candidate() Spec {
 	return s
 }
 
-func (l *Loader) compileStages(
-	ctx context.Context, spec Spec, logger *slog.Logger,
-) (*pipeline.Pipeline, *bindings, error) {
+// compiled is the stages of a Spec, without its candidate.
+type compiled struct {
+	run    *pipeline.Pipeline
+	tables *bindings
+	steps  steps // including those that another step of the derivation runs
+}
+
+func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logger) (compiled, error) {
 	stages := make([]pipeline.StageSpec, len(spec.Stages))
 	image := l.Image()
 	for i, s := range spec.Stages {
 		m := image.Module(s.Module, s.Version)
 		if m == nil {
-			return nil, nil, errcode.New(errcode.UnknownModule, "%s: stage %d names module %s@%d, which does not exist", spec.Name, i, s.Module, s.Version)
+			return compiled{}, errcode.New(errcode.UnknownModule, "%s: stage %d names module %s@%d, which does not exist", spec.Name, i, s.Module, s.Version)
 		}
 		config, secrets, err := image.Access().ExpandSecretsWith(s, l.SecretKeys)
 		if err != nil {
-			return nil, nil, errcode.From(err).Reword("%s: stage %d: %w", spec.Name, i, err)
+			return compiled{}, errcode.From(err).Reword("%s: stage %d: %w", spec.Name, i, err)
 		}
 		stages[i] = pipeline.StageSpec{
 			Module: s.Module, Version: m.Version, Hash: m.SHA256, Config: config, Secrets: secrets, MayRoute: s.MayRoute,
@@ -257,14 +261,14 @@ func (l *Loader) compileStages(
 	}
 	all, err := l.describeSpec(ctx, image, spec)
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s: %w", spec.Name, err)
+		return compiled{}, fmt.Errorf("%s: %w", spec.Name, err)
 	}
 	described := shuffleStages(all)
 	for i := range stages {
 		switch all[i].plugin {
 		case joinPlugin:
 			if err := configureJoin(spec, &stages[i]); err != nil {
-				return nil, nil, err
+				return compiled{}, err
 			}
 		case "aggregate":
 			configureAggregate(&stages[i], described[i+1:])
@@ -278,7 +282,7 @@ func (l *Loader) compileStages(
 	}
 	tables, err := l.bindTables(image, spec, all.forInput(spec.input()), stages)
 	if err != nil {
-		return nil, nil, err
+		return compiled{}, err
 	}
 	built := pipeline.Spec{
 		Name: spec.Name, Version: spec.Version, Place: spec.Place, Topic: spec.Topic, Output: spec.Output, Stages: stages, Logger: logger,
@@ -290,9 +294,9 @@ func (l *Loader) compileStages(
 	run, err := pipeline.Compile(metered(ctx), l.Engine, l.Modules, built)
 	switch {
 	case err != nil && (ctx.Err() != nil || isBrokerFault(err)):
-		return nil, nil, fmt.Errorf("%s: %w", spec.Name, runError(err))
+		return compiled{}, fmt.Errorf("%s: %w", spec.Name, runError(err))
 	case err != nil:
-		return nil, nil, errcode.New(errcode.InvalidPipeline, "%s: %w", spec.Name, err)
+		return compiled{}, errcode.New(errcode.InvalidPipeline, "%s: %w", spec.Name, err)
 	}
-	return run, tables, nil
+	return compiled{run, tables, all}, nil
 }

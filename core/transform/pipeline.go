@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
+	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
 	"github.com/wasmill/wasmill/core/rollout"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
@@ -32,8 +33,8 @@ type Pipeline struct {
 	tables       *bindings     // of the stages of run
 	partitioning *Partitioning // nil outside a derivation
 
-	encodesInput   bool // see Spec.encodesInput
-	setsTimestamps bool
+	encodesInput bool // see Spec.encodesInput
+	timeTraits   streamtime.Traits
 
 	allWrites bool         // see metadata.Pipeline
 	bypassed  atomic.Int64 // see NoteBypass
@@ -43,9 +44,8 @@ type Pipeline struct {
 	sharedUntil time.Time  // results are cached until then; guarded by views.mu
 }
 
-// SetsTimestamps reports whether a stage is known to replace timestamps. The time of the input then says nothing about later
-// outputs, even before the first of them.
-func (p *Pipeline) SetsTimestamps() bool { return p.setsTimestamps }
+// TimeTraits describes the timestamps that the pipeline writes.
+func (p *Pipeline) TimeTraits() streamtime.Traits { return p.timeTraits }
 
 // newPipeline is a pipeline that its owner holds. run is nil when err says why there is none.
 func newPipeline(version uint64, run *pipeline.Pipeline, err error) *Pipeline {

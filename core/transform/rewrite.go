@@ -90,8 +90,7 @@ func (w *Rewriter) Rewrite(ctx context.Context, unit Unit) (Rewritten, error) {
 	defer PutTransformer(x)
 	r := rewriting{Unit: unit, source: x, outputs: NewOutputs(unit.Topics, unit.routeOptions)}
 	r.done.memory, r.done.countedBy = rewrittenPool.Get().(*[]byte), unit.Pipeline
-	r.done.Data, r.done.Times = (*r.done.memory)[:0], streamtime.NoTimes()
-	r.done.Times.Shifted = unit.Pipeline.SetsTimestamps()
+	r.done.Data, r.done.Times = (*r.done.memory)[:0], streamtime.NewTimes(streamtime.NewLane(), unit.Pipeline.TimeTraits())
 	for i := range unit.Batches {
 		if err := w.rewrite(ctx, x, &r, &unit.Batches[i]); err != nil {
 			r.done.Release()

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -35,9 +34,6 @@ type Partitioning struct {
 	Rekeys, Aggregates bool
 	// Joins says that a stage is the built-in plugin join.
 	Joins bool
-	// Forwards says that the pipeline is a tail that joins, and whose later stages change no timestamp. An output is then no older
-	// than its source record or its timer, so the watermark of the source also holds for it.
-	Forwards bool
 	// OwnModule says that a stage is no built-in plugin, and OwnState that such a stage is stateful.
 	OwnModule, OwnState bool
 	// HidesOldKeys says that the old key of a tombstone could show data that the stages mask.
@@ -66,21 +62,15 @@ func (p *Pipeline) Partitioning() *Partitioning { return p.partitioning }
 // Shuffles reports whether the output is a shuffle topic.
 func (p *Partitioning) Shuffles() bool { return p.selector != nil }
 
-func (l *Loader) partitioningOf(ctx context.Context, spec Spec) (_ *Partitioning, err error) {
+func (l *Loader) partitioningOf(ctx context.Context, spec Spec, all steps) (_ *Partitioning, err error) {
 	if spec.Place != abi.PlaceDerivation {
 		return nil, nil
-	}
-	image := l.Image()
-	all, err := l.describeSpec(ctx, image, spec)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", spec.Name, err)
 	}
 	stages := shuffleStages(all)
 	p := &Partitioning{Output: spec.Output, Rekeys: shuffle.Has(stages, "rekey"), Aggregates: shuffle.Has(stages, "aggregate")}
 	p.HidesOldKeys, p.ComparesKeys = all.hidesOldKeys(), shuffle.ComparesKeys(stages)
 	p.UsesTime, p.OwnModule = shuffle.UsesTime(stages), shuffle.Has(stages, "")
 	p.OwnState = slices.ContainsFunc(stages, func(s shuffle.Stage) bool { return s.Stateful && s.Plugin == "" })
-	p.Forwards = spec.Tail && all.keepJoinTimes()
 	p.Joins, p.KeepsPlaces = all.joinAt() >= 0, shuffle.KeepsPlaces(stages) && len(spec.Inputs) == 0
 	if p.CountsKeys = shuffle.CountsKeys(stages); spec.Shuffle == nil {
 		return p, nil
@@ -105,8 +95,7 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec) (_ *Partitioning
 	if !p.selector.ReadsValue() && !p.joinsKeys {
 		return p, nil
 	}
-	s := spec.Stages[spec.Shuffle.Stage]
-	grouping := pipeline.StageSpec{Hash: image.Module(s.Module, s.Version).SHA256}
+	grouping := pipeline.StageSpec{Hash: all[spec.Shuffle.Stage].sha256}
 	l.setInputCodecs(ctx, spec, all, spec.Shuffle.Stage, &grouping)
 	p.newCodec = anyCodec(grouping)
 	return p, nil

@@ -2,12 +2,23 @@ package transform
 
 import (
 	"encoding/json"
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
+
+// timeTraits describes the stages that spec loads.
+func (all steps) timeTraits(spec Spec) streamtime.Traits {
+	from, to := spec.part()
+	return streamtime.Traits{
+		SetsTimestamps: slices.ContainsFunc(all[from:to], func(s step) bool { return s.SetsTimestamps }),
+		Joins:          all.joinAt() >= 0, Forwards: spec.Tail && all.keepJoinTimes(),
+	}
+}
 
 // windowSettings are the settings of aggregate that decide the timestamps of its results.
 type windowSettings struct{ Size, Gap, Sliding, Grace, Emit string }

@@ -53,18 +53,34 @@ func (l Lane) Merge(other Lane) Lane {
 	return Lane{Source: max(l.Source, other.Source), Output: max(l.Output, other.Output), Shifted: l.Shifted || other.Shifted}
 }
 
+// Traits say what is known of the timestamps that a pipeline writes.
+type Traits struct {
+	// SetsTimestamps means that a stage replaces them. The time of the input then says nothing about later outputs, even
+	// before the first of them.
+	SetsTimestamps bool
+	// Joins ignores the outputs beyond the year 9999. A join rejects them, so they must not advance its watermark.
+	Joins bool
+	// Forwards means that no output is older than its source record or its timer, so the watermark of the source holds for it.
+	Forwards bool
+}
+
 // Times describes the timestamps of some records and their outputs.
 type Times struct {
 	Lane
 	Least int64
-	// Bounded ignores the outputs beyond the year 9999. A join rejects them, so they must not advance its watermark.
-	Bounded bool
-	// HasOutput means that Observe has met an output.
-	HasOutput bool
+
+	traits    Traits
+	hasOutput bool
 }
 
-// NoTimes returns the times of no record.
-func NoTimes() Times { return Times{Lane: NewLane(), Least: math.MaxInt64} }
+// NewTimes returns the times of no record, which continue a lane.
+func NewTimes(from Lane, traits Traits) Times {
+	from.Shifted = (from.Shifted || traits.SetsTimestamps) && !traits.Forwards
+	return Times{Lane: from, Least: math.MaxInt64, traits: traits}
+}
+
+// Timeless reports whether the time of the records is unknown, because timestamps are set and a stage has dropped them all.
+func (t *Times) Timeless() bool { return t.traits.SetsTimestamps && !t.hasOutput }
 
 // Observe adds the source records from index first up to end, and their outputs. With ticks, the source is a tick.
 func (t *Times) Observe(source []record.Record, result *pipeline.Result, first, end int, ticks bool) {
@@ -77,9 +93,9 @@ func (t *Times) Observe(source []record.Record, result *pipeline.Result, first, 
 		}
 	}
 	add := func(e *pipeline.Emitted) {
-		if first <= e.Source && e.Source < end && (!t.Bounded || e.Timestamp <= maxTimestamp) {
-			t.Output, t.Least, t.HasOutput = max(t.Output, e.Timestamp), min(t.Least, e.Timestamp), true
-			t.Shifted = t.Shifted || ticks || e.Timestamp != source[e.Source].Timestamp
+		if first <= e.Source && e.Source < end && (!t.traits.Joins || e.Timestamp <= maxTimestamp) {
+			t.Output, t.Least, t.hasOutput = max(t.Output, e.Timestamp), min(t.Least, e.Timestamp), true
+			t.Shifted = t.Shifted || !t.traits.Forwards && (ticks || e.Timestamp != source[e.Source].Timestamp)
 		}
 	}
 	for i := range result.Own {

@@ -49,6 +49,9 @@ type Upstream struct {
 	Feeders    []uint64 // derivations and pipelines that are configured to write to the source
 	OneOfMany  bool     // the derivation has further sources
 	Advances   bool     // its timers fire on a quiet source
+	Tail       uint64   // the step of the same derivation that reads its output; 0 for none
+
+	own bool // that step is the tracker's
 }
 
 // Graph finds derivations and their progress.
@@ -151,6 +154,7 @@ func (t *Tracker) derivationLocked(ctx context.Context, id uint64, declared bool
 		}
 		return noInput
 	}
+	upstream.own = upstream.Tail != 0 && upstream.Tail == t.self
 	u := t.upstreams[id]
 	if u == nil {
 		u = &tracked{barriers: map[int32]*barrier{}}
@@ -210,6 +214,9 @@ func (t *Tracker) sampleLocked(ctx context.Context, of Upstream, u *tracked) Wat
 func laneName(of Upstream, number int32, status string) string {
 	if status != "" {
 		status = " (" + status + ")"
+	}
+	if of.own {
+		return fmt.Sprintf("input %s, partition %d%s", of.Topic, number, status)
 	}
 	if of.OneOfMany {
 		status = " of " + of.Topic + status
