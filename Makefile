@@ -279,7 +279,7 @@ ci-full: ## the merge check, then outside toolchains and programs, kill loops, b
 # The merge check skips these tests. ci-crash runs the kill loops, ci-slow the tests that build further brokers
 # (broken variants and release archives) or process much data, and interop-test the tests with nginx.
 CI_LOOPS  := ^Test(Kill|Pause)Loop
-CI_BUILDS := ^Test(AcknowledgementBeforeQuorum|Archive|BackupWithoutHoldIsTorn|EarlySinkPositionIsCaught|HalfCommitIsCaught|LateMarkerIsCaught|LinkWithoutExpectedOffsetIsCaught|LostStateIsFound|RecoverySafetyChecks|SetupsFindRevertedFixes)$$
+CI_BUILDS := ^Test(AcknowledgementBeforeQuorum|Archive|BackupWithoutHoldIsTorn|EarlySinkPositionIsCaught|HalfCommitIsCaught|JoinWithoutAlignmentIsCaught|LateMarkerIsCaught|LinkWithoutExpectedOffsetIsCaught|LostStateIsFound|RecoverySafetyChecks|SetupsFindRevertedFixes)$$
 CI_LARGE  := ^Test(JoinStateIsBoundedOnABacklog|RowDoesNotLoadALargeTable|SplitGetsAllResultsOfManyWindows)$$
 
 # The race detector slows tests about fourfold, so CI uses it only for the short tests of CI_RACED and for whole

@@ -2,6 +2,7 @@ package derive
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/wasmill/wasmill/core/internal/backoff"
@@ -9,14 +10,18 @@ import (
 )
 
 // alignment keeps the heads of a derivation with several inputs close together in event time. The tail's state holds every
-// record from the watermark on, so an input that ran ahead on a backlog would be stored whole.
+// record from the watermark on, so an input that ran ahead would be stored whole.
 //
-// After each stretchBytes of its source, a task waits until the others with a backlog, there or upstream, have reached the time that it had at its
-// previous check. It does not wait for a task that stands still, which may be waiting for this one.
+// After each stretchBytes of its source, a task waits until the others with a backlog, there or upstream, have reached the time that
+// it had at its previous check. It does not wait for a task that stands still with a backlog, which may be waiting for this one.
+//
+// The head of a join also waits for anything else that holds the watermark by more than the join's interval, such as a quiet
+// partition.
 type alignment struct {
-	read int   // bytes since the last check
-	goal int64 // the task's event time at the last check
-	seen map[laneID]sighting
+	read  int       // bytes since the last check
+	goal  int64     // the task's event time at the last check
+	since time.Time // when the current wait began
+	seen  map[laneID]sighting
 }
 
 // laneID is one partition of one input.
@@ -31,46 +36,78 @@ type sighting struct {
 	since time.Time
 }
 
-// admits returns false, after a bounded time, while the task is ahead.
-func (a *alignment) admits(ctx context.Context, t *task, until time.Time) bool {
-	if by := t.pipeline.Partitioning(); a.read < stretchBytes || len(t.meta.Inputs) == 0 || !by.Shuffles() || !by.UsesTime {
-		return true
+// aligns reports whether a task is a head whose tail follows the watermark of several inputs.
+func (*alignment) aligns(t *task) bool {
+	by := t.pipeline.Partitioning()
+	return len(t.meta.Inputs) > 0 && by.Shuffles() && by.UsesTime
+}
+
+// admits returns false, after a bounded time, while the task is ahead. cause is set if a user should know about the wait.
+func (a *alignment) admits(ctx context.Context, t *task, until time.Time) (open bool, cause string) {
+	if a.read < stretchBytes || !a.aligns(t) {
+		return true, ""
 	}
 	if a.seen == nil {
 		a.seen, a.goal = map[laneID]sighting{}, streamtime.Unknown
 	}
-	for delays := backoff.New(time.Millisecond, 20*time.Millisecond); a.goal != streamtime.Unknown && a.isAhead(ctx, t); {
+	if a.since.IsZero() {
+		a.since = time.Now()
+	}
+	for delays := backoff.New(time.Millisecond, 20*time.Millisecond); a.goal != streamtime.Unknown; {
+		ahead, holder := a.isAhead(ctx, t)
+		if !ahead {
+			break
+		}
+		if holder != "" && time.Since(a.since) > reportAfter {
+			cause = fmt.Sprintf("waiting for %s, which is behind in event time by more than the interval of the join; "+
+				"if it has no more records, the idle timeout ends the wait", holder)
+		}
 		if time.Now().After(until) || !delays.Wait(ctx.Done()) {
-			return false
+			return false, cause
 		}
 	}
-	if a.read, a.goal = 0, t.lane.Reached(); a.goal > time.Now().UnixMilli() { // the others would never get there
+	a.read, a.since = 0, time.Time{}
+	a.goal = streamtime.Report{Lane: t.lane.Lane, StreamTime: t.gate.lookahead.bound(t)}.HeadTime()
+	if a.goal > time.Now().UnixMilli() { // the others would never get there
 		a.goal = streamtime.Unknown
 	}
-	return true
+	return true, ""
 }
 
-func (a *alignment) isAhead(ctx context.Context, t *task) (ahead bool) {
+// isAhead names a holder of the watermark unless the task only waits for others to work off their backlogs.
+func (a *alignment) isAhead(ctx context.Context, t *task) (ahead bool, holder string) {
+	least := int64(streamtime.Unknown) // that a holder may have
+	if by := t.pipeline.Partitioning(); by.Joins && !t.ManualTime && a.goal > 0 {
+		least = a.goal - by.JoinSpan
+	}
 	for _, head := range t.meta.Declared().Heads() {
 		of, exists := t.ticker.graph.Upstream(head.ID)
 		if !exists {
-			return false
+			return false, ""
+		}
+		fed, _ := t.ticker.tracker.Watermark(ctx, streamtime.Inflow{ProducedAgo: streamtime.Forever}, of.Feeders...)
+		if fed.Time < least && !t.ticker.tracker.Idle(fed) {
+			return true, fed.Holder
 		}
 		reports := t.ticker.graph.Reports(ctx, of)
-		var fed streamtime.Watermark
-		if len(of.Feeders) > 0 {
-			fed, _ = t.ticker.tracker.Watermark(ctx, streamtime.Inflow{ProducedAgo: streamtime.Forever}, of.Feeders...)
-		}
 		for number := range of.Partitions {
 			r, known := reports[number]
-			hasBacklog := r.Stalled != "" && r.Next < r.Inflow.End || fed.Stalled
-			lags := !known || hasBacklog && r.Lane.Reached() < a.goal
-			if lags && a.moves(laneID{head.ID, number}, r.Next) {
+			at := int64(streamtime.Unknown)
+			if known {
+				at = r.HeadTime()
+			}
+			hasBacklog := !known || r.Stalled != "" && r.Next < r.Inflow.End || fed.Stalled
+			awaitsRecords := r.Stalled == "" && len(of.Feeders) == 0 && r.Quiet < idleTimeout(t.meta)
+			switch {
+			case head.ID == t.meta.ID && number == t.number:
+			case hasBacklog && at < a.goal && a.moves(laneID{head.ID, number}, r.Next):
 				ahead = true
+			case at < least && (!known || awaitsRecords || r.Stalled != "" && r.Stalled != stalledBehind):
+				return true, fmt.Sprintf("partition %d of %s", number, of.Topic)
 			}
 		}
 	}
-	return ahead
+	return ahead, ""
 }
 
 // moves reports whether a task has recently been at another offset.

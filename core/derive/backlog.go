@@ -2,6 +2,7 @@ package derive
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -13,16 +14,16 @@ import (
 	"github.com/wasmill/wasmill/core/transform"
 )
 
-// checkingBacklog is the streamtime.Report.Stalled of a task whose backlogCheck has not read its partition yet.
+// checkingBacklog is the streamtime.Report.Stalled of a task whose backlogCheck or lookahead has not read its partition yet.
 const checkingBacklog = "checking its backlog"
 
 // backlogCheck finds the strays in the backlogs of all partitions before a new task advances stream time. One partition would
 // otherwise close the windows of a key whose older records still wait in another.
 type backlogCheck struct {
-	unread    atomic.Bool // the task has yet to read its own backlog
-	pending   bool        // or to wait for the other tasks
-	next, end int64
-	readAt    time.Time
+	unread  atomic.Bool // the task has yet to read its own backlog
+	pending bool        // or to wait for the other tasks
+	reader  backlogReader
+	readAt  time.Time
 }
 
 func (b *backlogCheck) init(t *task) {
@@ -49,49 +50,25 @@ func (b *backlogCheck) admits(ctx context.Context, t *task, until time.Time) (bo
 }
 
 // read reports the strays up to the end that the partition had at its first call.
-func (b *backlogCheck) read(ctx context.Context, t *task, until time.Time) (done bool, _ error) {
-	if b.end == 0 {
-		b.end = t.source.DurableEnd()
+func (b *backlogCheck) read(ctx context.Context, t *task, until time.Time) (done bool, err error) {
+	if b.reader.end == 0 {
+		b.reader.end = t.source.DurableEnd()
 	}
-	x := transform.GetTransformer()
-	defer transform.PutTransformer(x)
-	var buf []byte
-	for b.next = max(b.next, t.next.Load(), t.source.Bounds().LogStart); b.next < b.end; {
+	for done = b.reader.isDone(t); !done && err == nil; {
 		if ok, err := t.strays.begin(ctx); !ok || time.Now().After(until) {
 			return false, err
 		}
-		f, err := t.source.FetchDurable(buf[:0], b.next, stretchBytes)
-		if err != nil {
-			return false, err
-		}
-		if f.Next == b.next && !f.Pending {
-			break
-		}
-		if f.Next == b.next {
-			select {
-			case <-t.source.Advanced(b.next):
-			case <-time.After(time.Until(until)):
+		done, err = b.reader.step(ctx, t, until, func(records []record.Record, base int64) error {
+			if found := t.strays.find(records, base); found != nil {
+				return strayError{*found}
 			}
-		}
-		for batch, err := range record.All(f.Batches) {
-			if err == nil && batch.IsControl() {
-				continue
-			}
-			if err == nil {
-				err = x.Decode(ctx, t.Budget, batch)
-			}
-			if err != nil {
-				return false, fmt.Errorf("check the backlog from offset %d: %w", b.next, err)
-			}
-			found := t.strays.find(x.All(), batch.BaseOffset())
-			x.Release()
-			if found != nil {
-				return false, t.strays.note(ctx, *found)
-			}
-		}
-		buf, b.next = f.Batches, f.Next
+			return nil
+		})
 	}
-	return true, nil
+	if stray, found := errors.AsType[strayError](err); found {
+		return false, t.strays.note(ctx, stray.NoteStrays)
+	}
+	return done, err
 }
 
 // othersRead reports whether another task still reads its backlog. One that has not started may be unable to, so it counts
@@ -106,4 +83,50 @@ func (b *backlogCheck) othersRead(ctx context.Context, t *task) bool {
 		}
 	}
 	return false
+}
+
+// backlogReader reads the records of a task's source before the task derives them.
+type backlogReader struct{ next, end int64 }
+
+// isDone also skips the records that the task or retention has passed.
+func (r *backlogReader) isDone(t *task) bool {
+	r.next = max(r.next, t.next.Load(), t.source.Bounds().LogStart)
+	return r.next >= r.end
+}
+
+// step visits the batches of one fetch, with their base offsets. After an error, the next step repeats them.
+func (r *backlogReader) step(ctx context.Context, t *task, until time.Time, visit func([]record.Record, int64) error) (done bool, _ error) {
+	if r.isDone(t) {
+		return true, nil
+	}
+	x, buf := transform.GetTransformer(), buffers.Get().(*[]byte)
+	defer transform.PutTransformer(x)
+	defer releaseBuffer(buf)
+	f, err := t.source.FetchDurable((*buf)[:0], r.next, stretchBytes)
+	if err != nil || f.Next == r.next && !f.Pending {
+		return err == nil, err
+	}
+	if *buf = f.Batches; f.Next == r.next {
+		select {
+		case <-t.source.Advanced(r.next):
+		case <-time.After(time.Until(until)):
+		}
+	}
+	for batch, err := range record.All(f.Batches) {
+		if err == nil && batch.IsControl() {
+			continue
+		}
+		if err == nil {
+			err = x.Decode(ctx, t.Budget, batch)
+		}
+		if err != nil {
+			return false, fmt.Errorf("check the backlog from offset %d: %w", r.next, err)
+		}
+		err = visit(x.All(), batch.BaseOffset())
+		if x.Release(); err != nil {
+			return false, err
+		}
+	}
+	r.next = f.Next
+	return r.next >= r.end, nil
 }

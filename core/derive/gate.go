@@ -32,6 +32,7 @@ type gate struct {
 	arrivedAt time.Time // at the next growth; zero if the task is not waiting there
 
 	alignment alignment
+	lookahead lookahead
 }
 
 // admit returns the part of a fetch that the task may derive now. It returns false, after a bounded wait, if there is none.
@@ -46,6 +47,9 @@ func (g *gate) admit(ctx context.Context, t *task, f partition.Fetched) (_ parti
 		return f, true, nil
 	}
 	next, until := t.next.Load(), time.Now().Add(gateWait)
+	if open, err = g.lookahead.admits(ctx, t, f.Next, until); !open {
+		return f, false, err
+	}
 	if source := t.Loader.Image().Topic(t.meta.Topic); source != nil {
 		for _, growth := range source.Growth {
 			if boundary := growth.Boundary(t.number); next < boundary {
@@ -53,7 +57,7 @@ func (g *gate) admit(ctx context.Context, t *task, f partition.Fetched) (_ parti
 				break
 			}
 			if open, cause = g.cross(ctx, t, source, growth, until); !open {
-				return f, false, nil
+				return f, false, g.lookahead.peek(ctx, t, until)
 			}
 		}
 		if open, err = (linkedTime{t}).admits(ctx, source); !open {
@@ -63,7 +67,7 @@ func (g *gate) admit(ctx context.Context, t *task, f partition.Fetched) (_ parti
 	if open, err = t.backlog.admits(ctx, t, until); !open {
 		return f, false, err
 	}
-	if !g.alignment.admits(ctx, t, until) {
+	if open, cause = g.alignment.admits(ctx, t, until); !open {
 		return f, false, nil
 	}
 	if !t.pipeline.ReadsTables() {

@@ -16,7 +16,10 @@ import (
 // behindAfter is how long a task with lag may go without reaching the end of its source before it is reported as behind.
 const behindAfter = time.Second
 
-// linkBehindAfter is the same for the link that fills the source. It exceeds the wait of a link's fetch.
+// stalledBehind is the streamtime.Report.Stalled of such a task.
+const stalledBehind = "behind"
+
+// linkBehindAfter is behindAfter for the link that fills the source. It exceeds the wait of a link's fetch.
 const linkBehindAfter = 2 * time.Second
 
 // delayedFor is how long writes are reported as delayed after the last delay. It bridges the retries of a producer.
@@ -140,7 +143,7 @@ func (s *stretch) observe(result *pipeline.Result, first, end int) {
 
 // publish makes the lane and the stream time as of the task's position available to report.
 func (t *task) publish() {
-	r := streamtime.Report{Partition: t.number, Next: t.next.Load(), Lane: t.lane.Lane}
+	r := streamtime.Report{Partition: t.number, Next: t.next.Load(), Lane: t.lane.Lane, StreamTime: t.gate.lookahead.bound(t)}
 	for _, stage := range t.stages() {
 		if at := stage.Time(); at > 0 && (r.StreamTime == 0 || at < r.StreamTime) {
 			r.StreamTime = at
@@ -173,12 +176,12 @@ func (t *task) report() (streamtime.Report, bool) {
 	switch {
 	case t.meta.Paused:
 		r.Stalled = "paused"
-	case r.Next < r.Inflow.End && t.backlog.unread.Load() && r.Next < t.source.DurableEnd():
+	case r.Next < r.Inflow.End && (t.backlog.unread.Load() || t.gate.lookahead.reading.Load()) && r.Next < t.source.DurableEnd():
 		r.Stalled = checkingBacklog
 	case t.failed.Load() != nil:
 		r.Stalled = "failing"
 	case r.Next < r.Inflow.End && time.Since(lane.caughtUp) > behindAfter:
-		r.Stalled = "behind"
+		r.Stalled = stalledBehind
 	}
 	return r, true
 }

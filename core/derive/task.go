@@ -35,6 +35,12 @@ const (
 // buffers are what tasks read into: there may be many tasks, and few of them busy.
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
+func releaseBuffer(buf *[]byte) {
+	if cap(*buf) <= maxKeptBuffer {
+		buffers.Put(buf)
+	}
+}
+
 // task derives from one partition of the source.
 type task struct {
 	*Options
@@ -292,11 +298,7 @@ func (t *task) finishing() bool { return t.next.Load() < t.until }
 // advance derives the next stretch of the source; false when there is none.
 func (t *task) advance(ctx context.Context) (moved bool, err error) {
 	buf := buffers.Get().(*[]byte)
-	defer func() {
-		if cap(*buf) <= maxKeptBuffer {
-			buffers.Put(buf)
-		}
-	}()
+	defer releaseBuffer(buf)
 	if err := t.own(ctx); err != nil {
 		return false, err
 	}

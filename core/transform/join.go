@@ -26,6 +26,15 @@ func (all steps) joinAt() int {
 	return slices.IndexFunc(all, func(s step) bool { return s.plugin == joinPlugin })
 }
 
+// joinSpan returns the length of the join's interval plus its grace period in ms, or 0 without a join.
+func (all steps) joinSpan() int64 {
+	var c struct{ Within, Before, After, Grace string }
+	if at := all.joinAt(); at >= 0 {
+		_ = json.Unmarshal(all[at].Stage.Config, &c) // the plugin refuses a wrong configuration
+	}
+	return 2*milliseconds(c.Within) + milliseconds(c.Before) + milliseconds(c.After) + milliseconds(c.Grace)
+}
+
 // keepJoinTimes reports whether there is a join, and the stages after it are known to keep timestamps.
 func (all steps) keepJoinTimes() bool {
 	at := all.joinAt()

@@ -92,30 +92,6 @@ func TestHotKeyPausesAJoinAndLosesNothing(t *testing.T) {
 	j.expect("out", want...)
 }
 
-// One input has most of the bytes, so the other would reach its end long before, and be stored whole.
-func TestJoinStateIsBoundedOnABacklog(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow; make test-full runs it")
-	}
-	t.Parallel()
-	const pairs, fillers = 12_000, 4
-	j := newJoiner(t, harness.Options{Args: []string{"--max-state-bytes", "32MiB"}}, 1, 1)
-	pad := strings.Repeat("x", 4<<10)
-	var as, bs []event
-	for n := range int64(pairs) {
-		as = append(as, event{0, 1 + n, "", fmt.Sprintf(`{"id":%d,"pad":%q}`, n, pad)})
-		bs = append(bs, event{0, 1 + n, "", fmt.Sprintf(`{"ref":%d}`, n)})
-		for range fillers {
-			bs = append(bs, event{0, 1 + n, "filler", pad})
-		}
-	}
-	j.send("a", as...)
-	j.send("b", bs...)
-	j.put(stageOf("filter", `{"keep":"key != 'filler'"}`), stageOf("join", `{"within":"10ms"}`), stageOf("project", `{"fields":{"id":"a.id"}}`))
-	j.awaitCounts(client.JoinCounts{Matched: 2 * pairs})
-	awaitEnd(t, j.c, "out", 0, pairs)
-}
-
 func TestJoinComparesKeysOfAnyFormat(t *testing.T) {
 	t.Parallel()
 	j := newJoiner(t, harness.Options{}, 3, 4)

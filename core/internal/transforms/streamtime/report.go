@@ -49,6 +49,16 @@ type Report struct {
 	Timer     Timer         // the earliest of its stages, as of Next
 	Stalled   string        // why the task or its link does not keep up, such as "paused"; empty if they do
 
-	StreamTime int64  // of its own stateful stages; 0 for none
+	// StreamTime is that of its own stateful stages, or 0. A head of several inputs has none: it gives the least timestamp that it
+	// can still write, if it has read ahead.
+	StreamTime int64
 	WaitingFor string // what their next timer waits for
+}
+
+// HeadTime returns the event time that a head of several inputs has reached.
+func (r Report) HeadTime() int64 {
+	if r.StreamTime > 0 {
+		return r.StreamTime
+	}
+	return r.Lane.Reached()
 }

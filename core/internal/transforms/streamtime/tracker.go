@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -116,6 +117,25 @@ func (t *Tracker) Watermark(ctx context.Context, in Inflow, declared ...uint64) 
 	return w, asOf
 }
 
+// Source returns the watermark of the writers of a source partition, and the offset from which it holds. It has no bound if they
+// are idle. fed is false for a partition that only producers write, which is in time order.
+func (t *Tracker) Source(ctx context.Context, of Upstream, number int32, inflow func() Inflow) (watermark, from int64, fed bool) {
+	in := inflow()
+	w, _ := t.Watermark(ctx, in, of.Feeders...)
+	from, fed = inflow().End, in.Fed || len(in.Feeders)+len(of.Feeders) > 0
+	if origins, copied := t.graph.Origins(of, t.timeout); copied {
+		origin, reported := origins[number]
+		if !reported {
+			return Unknown, from, true
+		}
+		w, from, fed = origin.Watermark, max(from, origin.End), origin.Fed
+	}
+	if t.Idle(w) && !w.Timer.Pending {
+		return math.MaxInt64, from, fed
+	}
+	return w.Time, from, fed
+}
+
 func producers(in Inflow, topic string) Watermark {
 	return Watermark{Time: in.Produced, Quiet: in.ProducedAgo, Holder: "producers of " + topic}
 }
@@ -200,6 +220,9 @@ func (t *Tracker) sampleLocked(ctx context.Context, of Upstream, u *tracked) Wat
 			lane = t.fedLane(of, r, fed, u.barrier(number))
 		default:
 			lane = ownLane(of, r)
+		}
+		if of.OneOfMany && r.StreamTime > 0 {
+			lane.Time = max(lane.Time, r.StreamTime)
 		}
 		timer := r.Timer
 		timer.Holder = laneName(of, number, "pending timer")

@@ -1,0 +1,135 @@
+package e2e
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/tests/harness"
+)
+
+// The records of a take half as much again as the state may.
+const backlogPairs, backlogStateLimit = 12_000, "32MiB"
+
+var backlogPad = strings.Repeat("x", 4<<10)
+
+// backlogOf returns the records of a and their partners in b, with some fillers that have no join key after each partner.
+func backlogOf(pairs int64, fillers int) (as, bs []event) {
+	for n := range pairs {
+		as = append(as, event{0, 1 + n, "", fmt.Sprintf(`{"id":%d,"pad":%q}`, n, backlogPad)})
+		bs = append(bs, event{0, 1 + n, "", fmt.Sprintf(`{"ref":%d}`, n)})
+		for range fillers {
+			bs = append(bs, event{0, 1 + n, "", fmt.Sprintf(`{"pad":%q}`, backlogPad)})
+		}
+	}
+	return as, bs
+}
+
+func (j *joiner) joinBacklog() {
+	j.t.Helper()
+	j.put(stageOf("join", `{"within":"10ms","on_missing":"drop"}`), stageOf("project", `{"fields":{"id":"a.id"}}`))
+}
+
+// fillFromRaw makes a derivation copy a new topic "raw" to a.
+func (j *joiner) fillFromRaw(partitions int32) {
+	j.t.Helper()
+	topic(j.t, j.c, "raw", partitions)
+	spec := client.DerivationSpec{Topic: "raw", Output: "a", Stages: []client.Stage{{Module: "pass"}}}
+	must(j.c.PutDerivation(deadline(j.t), "fill", spec))(j.t)
+}
+
+const unequalInputs = "one input has most of the bytes"
+
+// backlogs start a join whose state would hold all of a if its inputs were not aligned.
+var backlogs = map[string]func(*joiner){
+	unequalInputs: func(j *joiner) {
+		as, bs := backlogOf(backlogPairs, 4)
+		j.send("a", as...)
+		j.send("b", bs...)
+		j.joinBacklog()
+	},
+	"a derivation has filled an input": func(j *joiner) {
+		as, bs := backlogOf(backlogPairs, 0)
+		j.fillFromRaw(1)
+		j.send("raw", as...)
+		j.send("b", bs...)
+		awaitEnd(j.t, j.c, "a", 0, backlogPairs)
+		j.joinBacklog()
+	},
+	"an input is quiet": func(j *joiner) {
+		as, bs := backlogOf(backlogPairs, 0)
+		j.send("a", as...)
+		j.joinBacklog()
+		j.await("a wait or a pause", func(d *client.Derivation) bool {
+			return d.Paused || slices.ContainsFunc(d.Progress, func(p client.DerivationProgress) bool {
+				return strings.Contains(p.Error, "waiting for partition 0 of b")
+			})
+		})
+		j.send("b", bs...)
+	},
+	"partitions were added": func(j *joiner) {
+		as, bs := backlogOf(backlogPairs, 0)
+		for i := range as { // the state has two partitions
+			as[i].value = strings.Replace(as[i].value, backlogPad, backlogPad+backlogPad, 1)
+		}
+		j.send("a", as[:backlogPairs-1]...)
+		cliOutput(j.t, j.b, "topic", "alter", "a", "--partitions", "2")
+		as[backlogPairs-1].partition = 1
+		j.send("a", as[backlogPairs-1])
+		j.send("b", bs...)
+		j.joinBacklog()
+	},
+}
+
+// runBacklog returns the join when it has paired all records or has paused.
+func runBacklog(t *testing.T, binary string, start func(*joiner)) *client.Derivation {
+	t.Helper()
+	j := newJoiner(t, harness.Options{Binary: binary, Args: []string{"--max-state-bytes", backlogStateLimit}}, 1, 1)
+	start(j)
+	return j.await("all pairs", func(d *client.Derivation) bool {
+		return d.Paused || d.Account.Join != nil && *d.Account.Join == client.JoinCounts{Matched: 2 * backlogPairs}
+	})
+}
+
+func TestJoinStateIsBoundedOnABacklog(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
+	for name, start := range backlogs {
+		t.Run(name, func(t *testing.T) {
+			if d := runBacklog(t, "", start); d.Paused {
+				t.Error(d.PauseReason)
+			}
+		})
+	}
+}
+
+func TestJoinWithoutAlignmentIsCaught(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds a broker; make test-full runs it")
+	}
+	binary := harness.Variant(t, harness.Change{File: "core/derive/align.go", Old: "return len(t.meta.Inputs) > 0", New: "return len(t.meta.Inputs) < 0"})
+	for name, start := range backlogs {
+		if name != unequalInputs { // its lead depends on the speed of the inputs
+			t.Run(name, func(t *testing.T) { wantText(t, runBacklog(t, binary, start).PauseReason, "--max-state-bytes") })
+		}
+	}
+}
+
+// The oldest record of a is the last of its backlog.
+func TestJoinWaitsForAnOldRecordInABacklog(t *testing.T) {
+	t.Parallel()
+	const pairs = 3000
+	j := newJoiner(t, harness.Options{}, 1, 1)
+	as, bs := backlogOf(pairs, 0)
+	j.fillFromRaw(2)
+	j.send("raw", as[1:]...)
+	awaitEnd(t, j.c, "a", 0, pairs-1)
+	j.send("raw", event{1, as[0].at, "", as[0].value}, event{1, pairs, "", "{}"})
+	awaitEnd(t, j.c, "a", 0, pairs+1)
+	j.send("b", bs...)
+	j.joinBacklog()
+	j.awaitCounts(client.JoinCounts{Matched: 2 * pairs})
+}
