@@ -112,8 +112,11 @@ func configureJoin(spec Spec, s *pipeline.StageSpec) error {
 
 type inputKey struct{}
 
-// WithInput returns the context of a tail's run on the records of the input with an index. The default is 0.
+// WithInput returns the context of a tail's run on the records of the input with an index.
 func WithInput(ctx context.Context, index int) context.Context {
+	if index == 0 { // the default, so that a derivation with one source allocates nothing
+		return ctx
+	}
 	return context.WithValue(ctx, inputKey{}, index)
 }
 

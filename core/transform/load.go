@@ -263,22 +263,8 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 	if err != nil {
 		return compiled{}, fmt.Errorf("%s: %w", spec.Name, err)
 	}
-	described := shuffleStages(all)
-	for i := range stages {
-		switch all[i].plugin {
-		case joinPlugin:
-			if err := configureJoin(spec, &stages[i]); err != nil {
-				return compiled{}, err
-			}
-		case "aggregate":
-			configureAggregate(&stages[i], described[i+1:])
-		}
-		l.setInputCodecs(ctx, spec, all, i, &stages[i])
-		stages[i].Rekeys, stages[i].CheckRekey = all[i].followsTombstones(), l.checkTombstones(spec, all, i)
-		stages[i].ComparesKeys, stages[i].InSourceTime = shuffle.GetsSourceKeys(described, i), all[:i].keepJoinTimes()
-		if spec.PassesTime {
-			stages[i].Timing = all[i].timing(stages[i].Config)
-		}
+	if err := l.configureStages(ctx, spec, all, stages); err != nil {
+		return compiled{}, err
 	}
 	tables, err := l.bindTables(image, spec, all.forInput(spec.input()), stages)
 	if err != nil {
@@ -299,4 +285,26 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 		return compiled{}, errcode.New(errcode.InvalidPipeline, "%s: %w", spec.Name, err)
 	}
 	return compiled{run, tables, all}, nil
+}
+
+// configureStages completes each stage by what it and the others are known to do.
+func (l *Loader) configureStages(ctx context.Context, spec Spec, all steps, stages []pipeline.StageSpec) error {
+	described := shuffleStages(all)
+	for i := range stages {
+		switch all[i].plugin {
+		case joinPlugin:
+			if err := configureJoin(spec, &stages[i]); err != nil {
+				return err
+			}
+		case "aggregate":
+			configureAggregate(&stages[i], described[i+1:])
+		}
+		l.setInputCodecs(ctx, spec, all, i, &stages[i])
+		stages[i].Rekeys, stages[i].CheckRekey = all[i].followsTombstones(), l.checkTombstones(spec, all, i)
+		stages[i].ComparesKeys, stages[i].InSourceTime = shuffle.GetsSourceKeys(described, i), all[:i].keepJoinTimes()
+		if spec.PassesTime {
+			stages[i].Timing = all[i].timing(stages[i].Config)
+		}
+	}
+	return nil
 }

@@ -1,6 +1,9 @@
 package state
 
-import "testing"
+import (
+	"encoding/hex"
+	"testing"
+)
 
 func TestTarget(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -62,6 +65,21 @@ func TestSweepKeepsValuesUntilTheWatermark(t *testing.T) {
 		s.Advance(c.watermark)
 		if table.Sweep(10, defaultLimit); table.Usage().Expiring != c.kept {
 			t.Errorf("at %d, %d values are kept", c.watermark, table.Usage().Expiring)
+		}
+	}
+}
+
+func TestClockGolden(t *testing.T) {
+	for want, c := range map[string]clock{
+		"8000000000000001":                                   {time: 1, seen: unknown},
+		"80000000000000018000000000000003":                   {time: 1, seen: unknown, delay: 3},
+		"8000000000000001800000000000000200":                 {time: 1, seen: 2},
+		"80000000000000018000000000000002018000000000000003": {time: 1, seen: 2, shifted: true, delay: 3},
+	} {
+		stored, read := c.encode(), clock{seen: unknown}
+		read.decode(stored)
+		if hex.EncodeToString(stored) != want || read != c || !Valid([]byte(prefixOf("s", kindClock)), stored) {
+			t.Errorf("%+v is stored as %x and read as %+v", c, stored, read)
 		}
 	}
 }
