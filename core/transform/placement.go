@@ -129,8 +129,7 @@ func (p Placement) ReachesTable(ctx context.Context, from ...flow.Node) bool {
 
 // ReachesStreamTime reports whether the records of a node reach a stage that may use stream time, or it has one itself.
 func (p Placement) ReachesStreamTime(ctx context.Context, from flow.Node) bool {
-	follows := func(e flow.Edge) bool { return flow.Internal(e) && !e.Possible }
-	return slices.ContainsFunc(append(p.Graph.Downstream(follows, from), from), func(n flow.Node) bool {
+	return slices.ContainsFunc(append(p.Graph.Downstream(certainly, from), from), func(n flow.Node) bool {
 		d := p.Image.Derivation(n.Name)
 		if n.Kind != flow.Derivation || d == nil || !d.KeepsState(p.Image) {
 			return false
