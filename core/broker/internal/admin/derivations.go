@@ -314,6 +314,9 @@ func (svc *Derivations) describeDerivation(ctx context.Context, m *metadata.Deri
 	} else if svc.SplitKeys.Found(image, image.Derivation(m.Name)) {
 		info.Warnings, info.SplitGroups = []string{splitWarning(m)}, true
 	}
+	if text := svc.Topics.groupings(image).RetimingWarning(ctx, m); text != "" {
+		info.Warnings = append(info.Warnings, text)
+	}
 	return info
 }
 
