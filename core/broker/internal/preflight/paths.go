@@ -42,6 +42,11 @@ func (s *stage) checkPaths(ctx context.Context) {
 			}
 		}
 	}
+	for _, in := range s.Inputs {
+		if s.builtin == "join" && in.Topic == s.Topic {
+			paths = append(paths, builtin.DescribeJoin(in.Topic, in.Key).Paths...)
+		}
+	}
 	if s.input.framed && len(paths) > 0 {
 		s.findInSchemas(ctx, paths)
 	}

@@ -242,6 +242,19 @@ func TestHiddenSchemasAreNotRevealed(t *testing.T) {
 	v, err := b.View(ann.ctx, "in-view")
 	ann.check(err)
 	ann.want(v.Warnings)
+
+	admin.topic("a")
+	admin.topic("b")
+	admin.topic("out")
+	admin.produce("b", admin.register("secret-value", "salary"))
+	_, err = b.Security().AddACLs(admin.ctx, []api.ACL{
+		{Principal: "User:ann", Role: "developer", Name: "a"}, {Principal: "User:ann", Role: "developer", Name: "b"},
+		{Principal: "User:ann", Role: "developer", Name: "out"}, {Principal: "User:ann", Role: "developer", Name: "d"},
+	})
+	admin.check(err)
+	join := admin.plugin("join")(`{"within":"1s"}`, false) // it decodes without being asked
+	admin.want(admin.join("key", "value.salaty", join), `^input b: .*no field "value.salaty".*salary`, `^input b: .*rejects 1`)
+	ann.want(ann.join("key", "value.salaty", join), "^input b: could not try the stages on all records: a schema does not exist")
 }
 
 func TestUnavailablePartsAreReported(t *testing.T) {
