@@ -35,7 +35,7 @@ func addTail(info *api.Derivation, s *metadata.Shuffle, partitions, led int32, t
 			}
 		}
 		p.Error, p.StreamTimeMS, p.WaitingFor = cmp.Or(p.Error, t.Error), t.StreamTimeMS, t.WaitingFor
-		if !known && p.Error == "" {
+		if !known && p.Error == "" && byNumber[-1].Error == "" { // that error is the cause, and a retry would not help
 			p.Error = "the stages after the repartitioning do not report their progress; retry in a moment"
 		}
 	}
