@@ -18,7 +18,7 @@ var anywhere = [][]string{{}}
 // marks says where a set of records can have the field. It is immutable. The zero value means nowhere.
 type marks struct {
 	paths    [][]string        // in the value, sorted; each includes all that is within it
-	outside  bool              // in the key or a header
+	outside  bool              // in the key, a header or the timestamp
 	certain  bool              // known stages alone have brought it here
 	warnings []api.CopyWarning // why tombstones may not follow the records; sorted
 }
@@ -32,8 +32,13 @@ func (m marks) equal(other marks) bool {
 
 // at returns the marks with other paths.
 func (m marks) at(paths [][]string) marks {
-	m.paths = slices.CompactFunc(slices.SortedFunc(slices.Values(paths), slices.Compare), slices.Equal)
-	if len(m.paths) > maxPaths || slices.ContainsFunc(m.paths, func(p []string) bool { return len(p) == 0 || len(p) > maxDepth }) {
+	m.paths = nil
+	for _, path := range slices.SortedFunc(slices.Values(paths), slices.Compare) {
+		if len(m.paths) == 0 || !within(path, m.paths[len(m.paths)-1]) {
+			m.paths = append(m.paths, path)
+		}
+	}
+	if len(m.paths) > maxPaths || slices.ContainsFunc(m.paths, func(p []string) bool { return len(p) > maxDepth }) {
 		m.paths = anywhere
 	}
 	if m.empty() {

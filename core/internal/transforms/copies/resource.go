@@ -8,10 +8,11 @@ import (
 
 // resource is a pipeline, view or derivation.
 type resource struct {
-	alternatives [][]stage // a record passes one of them
-	hidden       bool      // one unknown stage stands for those that the caller may not see
-	changed      bool      // earlier records may have passed other stages, or none
-	routesKnown  bool      // the graph has every route that its modules have computed
+	inputs       []metadata.Input // of a derivation with several
+	alternatives [][]stage        // a record passes one of them
+	hidden       bool             // one unknown stage stands for those that the caller may not see
+	changed      bool             // earlier records may have passed other stages, or none
+	routesKnown  bool             // the graph has every route that its modules have computed
 	warnings     []api.CopyWarning
 }
 
@@ -41,6 +42,7 @@ func (s *search) describe(n flow.Node) *resource {
 	case flow.Derivation:
 		d := s.Image.Derivation(n.Name)
 		alternatives, r.changed, r.routesKnown = append(alternatives, d.Stages), d.Version > 1, d.RoutesNoted
+		r.inputs = d.Inputs
 		if d.Paused {
 			r.warnings = append(r.warnings, warning(api.CopyPaused, "%s is paused", n))
 		}

@@ -14,8 +14,8 @@ import (
 
 // described lists the built-in plugins whose effect on the field is known here. Any other module may copy it anywhere.
 var described = []string{
-	"aggregate", "cast", "cel", "convert", "dedupe", "enrich", "filter", "lookup", "pass", "pii", "project", "redact", "rekey",
-	"rename", "route", "sample", "split", "unique", "unwrap", "validate",
+	"aggregate", "cast", "cel", "compute", "convert", "dedupe", "enrich", "filter", "join", "lookup", "pass", "pii", "project",
+	"redact", "rekey", "rename", "route", "sample", "split", "unique", "unwrap", "validate",
 }
 
 // stage is a stage of the resource owner.
@@ -31,15 +31,23 @@ func newStage(owner flow.Node, definition metadata.Stage, plugin string) stage {
 	s := stage{Stage: definition, owner: owner}
 	_ = json.Unmarshal(s.Config, &s.settings) // the plugin refuses a wrong configuration
 	known := slices.Contains(described, plugin) && (len(s.Secrets) == 0 || plugin == "redact" || plugin == "pii")
-	if known && (plugin != "aggregate" || builtin.IsPlainAggregate(s.Config)) {
+	if known && knowsSettings(plugin, s.settings) {
 		s.plugin, s.Plugin = plugin, builtin.Describe(plugin, s.Config)
+	}
+	return s
+}
+
+// forInput returns the stage as the records of one input of a derivation pass it.
+func (s stage) forInput(in metadata.Input) stage {
+	if s.plugin == "join" {
+		s.Plugin = builtin.DescribeJoin(in.Topic, in.Key)
 	}
 	return s
 }
 
 // apply returns the marks of the stage's output. rows are those of its tables.
 func (s stage) apply(in, rows marks) marks {
-	out := s.transform(in).warn(s.tombstoneWarnings()...).union(s.join(rows))
+	out := s.transform(in).warn(s.tombstoneWarnings()...).union(s.lookedUp(rows))
 	if s.SchemaID != 0 && len(out.paths) > 0 { // an alias in the schema can rename the field
 		out = out.at(anywhere)
 	}
@@ -59,12 +67,13 @@ func (s stage) transform(in marks) marks {
 		return in.at(slices.DeleteFunc(slices.Clone(in.paths), s.redacts))
 	case "rekey":
 		in.outside = in.outside || s.reads(in)
+	case "join": // the join key becomes the record's key
+		in.outside = in.outside || s.reads(in)
+		return in.moved(s.Value)
+	case "compute":
+		return s.computed(in)
 	case "aggregate":
-		if !s.reads(in) {
-			return marks{}
-		}
-		in.outside = true
-		return in.at(anywhere)
+		return s.aggregated(in)
 	case "convert":
 		if len(in.paths) > 0 {
 			return in.at(anywhere).possible()
@@ -81,9 +90,9 @@ func (s stage) redacts(path []string) bool {
 	})
 }
 
-// reads reports whether the settings of rekey, unique or aggregate select the field.
+// reads reports whether the settings of rekey, unique, lookup, join or aggregate select the field.
 func (s stage) reads(in marks) bool {
-	if in.outside || s.plugin == "" || s.settings["by"] == "value" {
+	if in.outside || s.plugin == "" || s.settings["by"] == "value" || s.settings["key"] == "value" {
 		return !in.empty()
 	}
 	for _, p := range s.Paths {
@@ -94,8 +103,21 @@ func (s stage) reads(in marks) bool {
 	return false
 }
 
-// join returns the marks that the rows of tables add to the output.
-func (s stage) join(rows marks) marks {
+// stores reports whether the state of a built-in plugin can have the field.
+func (s stage) stores(in marks) bool {
+	switch s.plugin {
+	case "join":
+		return true
+	case "unique":
+		return s.reads(in)
+	case "aggregate":
+		return s.reads(in) || s.countsDistinctValues() || !s.aggregated(in).empty()
+	}
+	return false
+}
+
+// lookedUp returns the marks that the rows of tables add to the output.
+func (s stage) lookedUp(rows marks) marks {
 	if s.plugin == "" {
 		rows = rows.scattered()
 	} else {
@@ -113,7 +135,7 @@ func (s stage) copiesRows() bool { return s.plugin == "" || len(s.Row.Moves) > 0
 
 // mayRoute reports whether the stage can send records to other topics.
 func (s stage) mayRoute() bool {
-	return slices.Contains([]string{"", "route", "cel", "aggregate"}, s.plugin)
+	return slices.Contains([]string{"", "route", "cel", "aggregate", "join"}, s.plugin)
 }
 
 // testsTombstones matches a condition that can be false for the tombstone of a row that has passed.
@@ -125,9 +147,11 @@ func (s stage) tombstoneWarnings() []api.CopyWarning {
 	switch {
 	case s.plugin == "":
 		w = warning(api.CopyUnknownStage, "%s has a stage with an unknown effect, which may change keys or drop tombstones", s.owner)
-	case s.plugin == "aggregate", s.settings["tombstones"] == "drop", s.settings["deletes"] == "drop":
+	case s.plugin == "aggregate", s.plugin == "join", s.settings["tombstones"] == "drop", s.settings["deletes"] == "drop":
 		w = warning(api.CopyTombstonesDropped, "%s drops tombstones in %s", s.owner, s.plugin)
-	case s.plugin == "rekey":
+	case s.SetsTimestamps && s.settings["tombstones"] == nil:
+		w = warning(api.CopyTombstonesDropped, "%s rejects tombstones in %s, which sets timestamps", s.owner, s.plugin)
+	case s.KeyFromRow, s.SetsKeys && s.settings["tombstones"] == "keep":
 		w = warning(api.CopyKeyChanged, "%s changes keys, so a tombstone may miss its row or the row's earlier keys", s.owner)
 	case s.settings["tombstones"] == "evaluate", slices.Contains([]string{"filter", "route", "cel"}, s.plugin) && testsTombstones.Match(s.Config):
 		w = warning(api.CopyTombstonesDropped, "%s may drop tombstones in %s", s.owner, s.plugin)

@@ -56,15 +56,18 @@ func TestStagesMoveTheField(t *testing.T) {
 		{"filter", `{"keep":"value.age > 3"}`, "mail", "", "mail"},
 		{"filter", `{"keep":"value exists"}`, "mail", "", "mail tombstones_dropped"},
 		{"aggregate", `{"by":"value.city"}`, "mail", "", ""},
-		{"aggregate", `{"by":"value"}`, "mail", "", "* key tombstones_dropped"},
-		{"aggregate", `{"fields":["salary"]}`, "salary", "", "* key tombstones_dropped"},
-		{"aggregate", `{"top":3}`, "mail", "", "* key unknown_stage"},
+		{"aggregate", `{"by":"value"}`, "mail", "", "key tombstones_dropped"},
+		{"aggregate", `{"by":"value.mail","gap":"1m"}`, "mail", "", "key tombstones_dropped"},
+		{"aggregate", `{"by":"value.user","size":"1m","top_groups":3}`, "user.mail", "", "key tombstones_dropped"},
+		{"aggregate", `{"fields":["salary","age"]}`, "salary", "", "fields.salary tombstones_dropped"},
+		{"aggregate", `{"first":["user"],"last":["value","id"]}`, "user.mail", "", "first.user.mail last.value.user.mail tombstones_dropped"},
+		{"aggregate", `{"last":["id"],"distinct":["mail"],"sliding":"1m","threshold":2}`, "mail", "", ""},
+		{"aggregate", `{"top_records":3,"rank_by":"value.age"}`, "mail", "", "top.mail tombstones_dropped"},
+		{"aggregate", `{"median":["age"]}`, "mail", "", "* key unknown_stage"},
 		{"lookup", `{"into":"row"}`, "", "mail", "row.mail looked_up"},
 		{"lookup", `{"into":"row","rows":"text"}`, "", "mail", "row looked_up"},
 		{"lookup", `{"fields":["city"]}`, "", "mail", ""},
 		{"lookup", `{"found":"drop"}`, "", "mail", ""},
-		{"compute", `{}`, "mail", "", "* key unknown_stage"},
-		{"join", `{}`, "mail", "", "* key unknown_stage"},
 		{"", `{}`, "", "mail", "* key looked_up"},
 	} {
 		s := newStage(flow.Derivation.Named("d"), metadata.Stage{Config: []byte(c.config)}, c.plugin)
@@ -94,5 +97,64 @@ func TestNestingEnds(t *testing.T) {
 	}
 	if !s.apply(m, m).equal(m) {
 		t.Errorf("the marks still change: %s", m.text())
+	}
+}
+
+func TestComputeMovesTheField(t *testing.T) {
+	inKey := marks{outside: true}
+	for _, c := range []struct {
+		config string
+		in     marks
+		want   string
+	}{
+		{`{"set":{"n":"value.age + 1","c":7}}`, markAt("mail"), "mail"},
+		{`{"set":{"mail":"'hidden'"}}`, markAt("mail"), ""},
+		{`{"remove":["user"]}`, markAt("user.mail"), ""},
+		{`{"set":{"m":"lower(value . mail)"},"remove":["mail"]}`, markAt("mail"), "m"},
+		{`{"value":{"u":"value.user","id":"value.id"}}`, markAt("user.mail"), "u.mail"},
+		{`{"value":{"u":"string(value.user)"}}`, markAt("user.mail"), "u"},
+		{`{"value":{"text":"value","all":"json(value)"}}`, markAt("mail"), "all.mail text"},
+		{`{"value":{"id":"value.id","label":"'value.mail'"}}`, markAt("mail"), ""},
+		{`{"value":"value.user"}`, markAt("user.mail"), "mail"},
+		{`{"value":"concat(value.user.mail, '')"}`, markAt("user"), "*"},
+		{`{"value":{"m":"value['a\\b']"}}`, markAt(`a\b`), "m"},
+		{`{"value":{"m":"value.user['']"}}`, markAt("user"), "m"},
+		{`{"value":{},"key":["value.id","value.mail"]}`, markAt("mail"), "key key_changed"},
+		{`{"value":{},"headers":{"m":"value"}}`, markAt("mail"), "key"},
+		{`{"value":{},"timestamp":"value.born"}`, markAt("born"), "key tombstones_dropped"},
+		{`{"timestamp":"value.at","tombstones":"rekey"}`, markAt("mail"), "mail"},
+		{`{"key":"lower(key)"}`, markAt("mail"), "mail"},
+		{`{"key":"lower(key)","tombstones":"keep"}`, markAt("mail"), "mail key_changed"},
+		{`{"set":{"k":"key","h":"headers.m","t":"year(timestamp)","n":"value.n"}}`, inKey, "h k t key"},
+		{`{"value":"json(key)"}`, inKey, "* key"},
+		{`{"explode":"value.list"}`, markAt("mail"), "* key unknown_stage"},
+	} {
+		s := newStage(flow.Node{}, metadata.Stage{Config: []byte(c.config)}, "compute")
+		if got := s.apply(c.in, marks{}).text(); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.config, got, c.want)
+		}
+	}
+}
+
+func TestJoinMovesTheField(t *testing.T) {
+	join := newStage(flow.Node{}, metadata.Stage{Config: []byte(`{"within":"1m"}`)}, "join")
+	for key, want := range map[string]string{
+		"": "users.user.mail", "value.id": "users.user.mail", "value.user.mail": "users.user.mail key", "$.user": "users.user.mail key",
+	} {
+		got := join.forInput(metadata.Input{Topic: "users", Key: key}).apply(markAt("user.mail"), marks{}).text()
+		if got != want+" tombstones_dropped" {
+			t.Errorf("key %q: got %q, want %q", key, got, want)
+		}
+	}
+}
+
+func TestStateOfAggregateHasMoreThanItsResults(t *testing.T) {
+	for config, want := range map[string]bool{
+		`{"distinct":["mail"]}`: true, `{"distinct":["value"]}`: true, `{"last":["value"]}`: true,
+		`{"top_records":1,"rank_by":"timestamp"}`: true, `{"distinct":["id"],"first":["id"],"gap":"1m"}`: false,
+	} {
+		if got := newStage(flow.Node{}, metadata.Stage{Config: []byte(config)}, "aggregate").stores(markAt("mail")); got != want {
+			t.Errorf("%s: got %v", config, got)
+		}
 	}
 }

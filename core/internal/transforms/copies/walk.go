@@ -1,6 +1,7 @@
 package copies
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/api"
@@ -14,15 +15,23 @@ type walk struct {
 	earlier bool      // assume that the earlier versions of a resource have copied the field
 	barred  flow.Node // gets no marks
 
-	got   map[flow.Node]marks            // by a topic, or as the input of another resource
-	rows  map[flow.Node]map[string]marks // of the tables that a resource reads, by name
-	from  map[flow.Node][]flow.Node
-	queue []flow.Node
+	seeds  map[flow.Node]marks
+	got    map[flow.Node]marks // by a topic, or as the input of another resource; rows of tables do not count
+	passed map[passage]marks
+	from   map[flow.Node][]flow.Node
+	queue  []flow.Node
+}
+
+// passage is an edge, with only the name of its origin.
+type passage struct {
+	from string
+	to   flow.Node
+	kind flow.EdgeKind
 }
 
 // run spreads the marks of some nodes.
 func (w *walk) run(seeds map[flow.Node]marks) *walk {
-	w.got, w.rows, w.from = seeds, map[flow.Node]map[string]marks{}, map[flow.Node][]flow.Node{}
+	w.seeds, w.got, w.passed, w.from = seeds, maps.Clone(seeds), map[passage]marks{}, map[flow.Node][]flow.Node{}
 	for n := range seeds {
 		w.queue = append(w.queue, n)
 	}
@@ -40,18 +49,13 @@ func (w *walk) deliver(e flow.Edge, m marks) {
 	if !slices.Contains(w.from[e.To], e.From) {
 		w.from[e.To] = append(w.from[e.To], e.From)
 	}
-	var old marks
-	if e.Kind == flow.Lookup {
-		if w.rows[e.To] == nil {
-			w.rows[e.To] = map[string]marks{}
-		}
-		old = w.rows[e.To][e.From.Name]
-		w.rows[e.To][e.From.Name] = old.union(m)
-	} else {
-		old = w.got[e.To]
-		w.got[e.To] = old.union(m)
+	if e.Kind != flow.Lookup {
+		w.got[e.To] = w.got[e.To].union(m)
 	}
-	if !old.union(m).equal(old) {
+	p := passage{e.From.Name, e.To, e.Kind}
+	old := w.passed[p]
+	w.passed[p] = old.union(m)
+	if !w.passed[p].equal(old) {
 		w.queue = append(w.queue, e.To)
 	}
 }
@@ -84,7 +88,7 @@ func (w *walk) output(e flow.Edge, r *resource) (out marks) {
 				out = out.union(at[i].warn(s.tombstoneWarnings()...)).union(at[i+1])
 			case e.Kind == flow.DeadLetter && (s.DeadLetterTopic == e.To.Name || r.hidden):
 				out = out.union(at[i])
-				if s.plugin == "" { // its error can quote a row
+				if s.plugin == "" || s.plugin == "aggregate" { // an error can quote a row, and a result can fail
 					out = out.union(at[i+1])
 				}
 			}
@@ -99,18 +103,30 @@ func (w *walk) output(e flow.Edge, r *resource) (out marks) {
 	return out.warn(r.warnings...)
 }
 
-// positions returns the marks before each stage, and after the last.
+// positions returns the marks before each stage, and after the last. It follows each input by itself, because a join
+// puts their values in different places.
 func (w *walk) positions(n flow.Node, stages []stage) []marks {
-	at := []marks{w.got[n]}
-	for i, s := range stages {
-		at = append(at, s.apply(at[i], w.rowsOf(n, s)))
+	at := make([]marks, len(stages)+1)
+	follow := func(in metadata.Input, m marks) {
+		at[0] = at[0].union(m)
+		for i, s := range stages {
+			m = s.forInput(in).apply(m, w.rowsOf(n, s))
+			at[i+1] = at[i+1].union(m)
+		}
+	}
+	inputs := w.resource(n).inputs
+	if len(inputs) == 0 {
+		follow(metadata.Input{}, w.got[n])
+	}
+	for _, in := range inputs {
+		follow(in, w.seeds[n].union(w.passed[passage{in.Topic, n, flow.Read}]))
 	}
 	return at
 }
 
 func (w *walk) rowsOf(n flow.Node, s stage) (rows marks) {
 	for _, table := range s.Tables {
-		rows = rows.union(w.rows[n][table])
+		rows = rows.union(w.passed[passage{table, n, flow.Lookup}])
 	}
 	return rows
 }
@@ -118,8 +134,8 @@ func (w *walk) rowsOf(n flow.Node, s stage) (rows marks) {
 // inputs returns the marks of all records and rows that a resource reads.
 func (w *walk) inputs(n flow.Node) marks {
 	m := w.got[n]
-	for _, rows := range w.rows[n] {
-		m = m.union(rows)
+	for _, e := range w.Graph.Into(n) {
+		m = m.union(w.passed[passage{e.From.Name, n, e.Kind}])
 	}
 	return m
 }
@@ -133,11 +149,15 @@ func (w *walk) internal(n flow.Node, d *metadata.Derivation) (m marks) {
 	for i, s := range stages {
 		rows := w.rowsOf(n, s)
 		m = m.union(rows) // in the answer log
+		if keys := at[i].possible(); len(s.Tables) > 0 && s.reads(keys) {
+			keys.warnings = nil // the answer log has them only while it has the rows
+			m = m.union(keys)
+		}
 		switch {
 		case !stateful:
 		case s.plugin == "":
 			m = m.union(at[i].union(rows).scattered().warn(kept))
-		case (s.plugin == "unique" || s.plugin == "aggregate") && s.reads(at[i]):
+		case s.stores(at[i]):
 			m = m.union(at[i].warn(kept))
 		}
 	}
