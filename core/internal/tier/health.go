@@ -10,11 +10,30 @@ const readErrorAge = 5 * time.Minute
 
 // health is a partition's latest trouble with the store.
 type health struct {
-	mu      sync.Mutex // covers the fields below; a leaf lock
-	task    error      // of the task's last round
-	read    error
-	readKey cacheKey
-	readAt  time.Time
+	mu           sync.Mutex // covers the fields below; a leaf lock
+	task         error      // of the task's last round
+	read         error
+	readKey      cacheKey
+	readAt       time.Time
+	garbageSince time.Time
+}
+
+// GarbageSince returns since when the leader has known or suspected objects that have left the manifest but not the store. It
+// returns the zero time if there are none, and on a follower.
+func (h *health) GarbageSince() time.Time {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.garbageSince
+}
+
+func (h *health) noteGarbage(remains bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !remains {
+		h.garbageSince = time.Time{}
+	} else if h.garbageSince.IsZero() {
+		h.garbageSince = time.Now()
+	}
 }
 
 // Problem returns why the partition's uploads, deletions or recent reads have failed, or nil.

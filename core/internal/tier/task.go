@@ -104,11 +104,19 @@ func (t *Task) Round(ctx context.Context, cluster Cluster) (more bool, err error
 		more, err = false, nil
 	}
 	err = errors.Join(err, t.release(ctx))
+	t.remote.noteGarbage(t.garbageRemains())
 	if ctx.Err() == nil && t.remote.noteTask(err) {
 		t.remote.store.Logger.Warn("tiered storage failed; local records are kept, and the work will be retried",
 			"topic_id", t.remote.id.topic, "partition", t.remote.id.number, "error", err)
 	}
 	return more, err
+}
+
+// garbageRemains is true also if this leader has not listed the objects since the manifest has lost some.
+func (t *Task) garbageRemains() bool {
+	s, c := t.replica.State(), &t.collector
+	listed := t.term == s.Term && c.start.first == startOf(s).first
+	return s.Leads && s.Sequence > 0 && t.remote.store.Objects != nil && (!listed || len(c.garbage) > 0)
 }
 
 // CheckCurrent fails if the store has a later history than the partition, which this broker must lead.
