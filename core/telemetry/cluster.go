@@ -27,6 +27,7 @@ func (i *instruments) makeCluster(show func(into *gauge, name, unit, help string
 	show(&i.metadataLag, "wasmill.metadata.lag", "s", "Time since the broker last confirmed that it had all metadata.")
 	show(&i.diskFree, "wasmill.disk.free", "By", "Free space for the data directory.")
 	show(&i.diskFull, "wasmill.disk.full", "", "1 while the disk is too full for writes.")
+	show(&i.overdueErasures, "wasmill.log.overdue_erasures", "", "Topics whose deadline for erasure this broker has missed, once for each cause.")
 }
 
 func (t *Telemetry) collectCluster(o metric.Observer) {
@@ -41,6 +42,7 @@ func (t *Telemetry) collectCluster(o metric.Observer) {
 	o.ObserveInt64(i.failingReplicas, f.Failing)
 	o.ObserveInt64(i.underReplicatedTopics, f.UnderReplicatedTopics)
 	o.ObserveInt64(i.catchingUp, f.CatchingUp)
+	o.ObserveInt64(i.overdueErasures, f.OverdueErasures)
 	o.ObserveInt64(i.metadataVersion, int64(f.MetadataVersion))
 	o.ObserveInt64(i.metadataLag, int64(f.MetadataLag/time.Second))
 	if f.DiskFreeBytes >= 0 {

@@ -44,6 +44,7 @@ type instruments struct {
 	unreachable, underReplicated, leaderless, failingReplicas gauge
 	underReplicatedTopics, catchingUp, ready, fenced          gauge
 	metadataVersion, metadataLag, diskFree, diskFull          gauge
+	overdueErasures                                           gauge
 
 	certificateExpiry                         gauge
 	failedAuthentications, denials, throttled counter

@@ -81,6 +81,13 @@ groups:
         annotations:
           summary: The {{ $labels.setting }} certificate of {{ $labels.instance }} expires within 14 days
           description: Replace the file; the broker reloads it.
+      - alert: WasmillErasureOverdue
+        expr: wasmill_log_overdue_erasures > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Broker {{ $labels.instance }} has missed the deadline for erasure in a topic
+          description: Deleted values may still be stored. 'wasmill status' shows the topic, the cause and the remedy.
       # Brokers export no age before the first backup. One that was away reports an older backup until it catches up.
       - alert: WasmillBackupOld
         expr: min without (instance, pod, node) (wasmill_backup_age_seconds) > 26 * 3600

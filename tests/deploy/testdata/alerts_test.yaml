@@ -178,6 +178,22 @@ tests:
             exp_annotations:
               summary: The tls-cert certificate of b1 expires within 14 days
               description: Replace the file; the broker reloads it.
+  - name: WasmillErasureOverdue
+    interval: 1m
+    input_series:
+      - series: wasmill_log_overdue_erasures{job="wasmill", instance="b1"}
+        values: 1x400
+      - series: wasmill_log_overdue_erasures{job="wasmill", instance="ok"}
+        values: 0x400
+    alert_rule_test:
+      - {alertname: WasmillErasureOverdue, eval_time: 4m}
+      - alertname: WasmillErasureOverdue
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {job: wasmill, instance: b1, severity: warning}
+            exp_annotations:
+              summary: Broker b1 has missed the deadline for erasure in a topic
+              description: Deleted values may still be stored. 'wasmill status' shows the topic, the cause and the remedy.
   - name: WasmillBackupOld
     interval: 1m
     input_series:

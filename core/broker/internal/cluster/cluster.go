@@ -196,6 +196,7 @@ type ClusterFigures struct {
 	MetadataLag           time.Duration // since the broker last knew that it had all metadata
 	DiskFreeBytes         int64         // -1 if unknown
 	DiskFull              bool
+	OverdueErasures       int64 // one for each topic and cause
 }
 
 // ClusterFigures implements broker.Broker.ClusterFigures.
@@ -206,6 +207,7 @@ func (svc *Service) ClusterFigures() ClusterFigures {
 		UnderReplicatedTopics: int64(len(status.UnderReplicatedTopics)), CatchingUp: int64(status.CatchingUp),
 		Ready: svc.readiness() == nil, Fenced: status.Fenced, MetadataVersion: status.MetadataVersion,
 		MetadataLag: svc.Fresh.Lease.Age(), DiskFreeBytes: -1, DiskFull: status.DiskProblem == api.DiskFull,
+		OverdueErasures: int64(len(status.OverdueErasures)),
 	}
 	if status.DiskFreeBytes != nil {
 		f.DiskFreeBytes = *status.DiskFreeBytes
