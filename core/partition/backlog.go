@@ -38,6 +38,11 @@ func BacklogOf(p *Partition, reads func(origin string) bool) (b Backlog, err err
 	if err != nil {
 		return b, err
 	}
+	if archive, ok := ArchiveOf(p); ok { // the topic was tiered before it was compacted
+		if at := archive.Remote().GarbageSince(); !at.IsZero() && (first.AppendedAt.IsZero() || at.Before(first.AppendedAt)) {
+			return Backlog{Since: at, Obstacle: RemoteRecords}, nil
+		}
+	}
 	unread, err := log.FirstRetained(p.log, max(p.machine.heldFrom(reads), p.Bounds().LogStart))
 	if at := unread.AppendedAt; !at.IsZero() && (first.AppendedAt.IsZero() || at.Before(first.AppendedAt)) {
 		return Backlog{Since: at, Obstacle: LaggingReader}, nil

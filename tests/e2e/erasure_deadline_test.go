@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -212,6 +213,41 @@ func TestStatusReportsAMissedDeadline(t *testing.T) {
 	writeTombstone(t, b, "customers", "eve", "--partition", "0")
 	awaitOverdue(t, b, "topic customers: a derivation has not processed the records")
 	cliOutput(t, b, "derive", "resume", "last")
+	awaitOverdue(t, b)
+}
+
+func wantOverdueMetric(t *testing.T, b *harness.Broker, want int) {
+	t.Helper()
+	wantText(t, string(call(t, b, http.MethodGet, "/metrics", nil).Body), fmt.Sprintf("\nwasmill_log_overdue_erasures %d\n", want))
+}
+
+func TestStatusReportsRowsInTheTierStore(t *testing.T) {
+	skipSlowRecovery(t)
+	store := harness.NewDirectoryStore(t)
+	b := harness.Start(t, store.Configure(harness.Options{Env: erasureEnv}))
+	stored := &site{t: t, brokers: []*harness.Broker{{Data: store.Dir}}}
+	cliOutput(t, b, "topic", "create", "users", "--config", "remote.storage.enable=true", "--config", "segment.ms=1000")
+	produce(t, b.Client(t), "users", 0, "ann=erased-remotely")
+	harness.Eventually(t, patience, func(ctx context.Context) error {
+		described, err := b.Client(t).Topic(ctx, "users")
+		if err == nil && described.RemoteBytes == 0 {
+			return errors.New("nothing is uploaded")
+		}
+		return err
+	})
+
+	store.Break()
+	cliOutput(t, b, "topic", "alter", "users", "--config", "remote.storage.enable=false", "--config", "remote.log.delete.on.disable=true",
+		"--config", "cleanup.policy=compact", "--config", "max.compaction.lag.ms=1000")
+	writeTombstone(t, b, "users", "ann")
+	awaitOverdue(t, b, "topic users: the tier store may still have records")
+	wantOverdueMetric(t, b, 1)
+	if stored.filesWith("erased-remotely") == nil {
+		t.Error("control: the store does not have the row")
+	}
+
+	store.Repair()
+	stored.awaitErased("erased-remotely")
 	awaitOverdue(t, b)
 }
 

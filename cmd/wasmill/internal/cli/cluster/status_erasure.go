@@ -14,7 +14,9 @@ var erasureCauses = map[string]struct{ text, remedy string }{
 	},
 	api.ErasureTransaction: {"a transaction is open", "Commit or abort it, or wait for its timeout."},
 	api.ErasureDerivation:  {"a derivation has not processed the records", "Find it with 'wasmill derive list', and resume it or let it catch up."},
-	api.ErasureTiered:      {"the tier store still has records of the topic", "Wait until the store's records are deleted."},
+	api.ErasureTiered: {
+		"the tier store may still have records of the topic", "Set remote.log.delete.on.disable=true on the topic, and repair the store if it fails.",
+	},
 	api.ErasureConflict: {
 		"a deleted row is in another partition than its tombstone, or has another spelling of the key",
 		"Write a tombstone with the row's exact key to the row's partition.",
