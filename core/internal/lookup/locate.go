@@ -14,6 +14,9 @@ const keepRead = 10 * time.Minute
 type Location struct {
 	Partition int32
 	Offset    int64
+	// Hidden is set if the key's newest record is a tombstone in another partition or spelling, so that compaction does not
+	// remove this one.
+	Hidden bool
 }
 
 // HasCopy reports whether Locate would use an existing copy, which may still be loading.
@@ -38,5 +41,21 @@ func (m *Manager) Locate(ctx context.Context, topic *metadata.Topic, key []byte)
 	defer r.keys.close()
 	open := &openTable{table: t, status: s}
 	v, err := r.keys.find(ctx, open, key, func(text []byte) (entry, error) { return r.entryOf(open, text) })
-	return Location{Partition: v.partition, Offset: v.offset}, v.value != nil, err
+	hidden := v.value == nil && err == nil && s.usage.hidden > 0
+	if hidden {
+		v, err = r.keys.find(ctx, open, key, func(text []byte) (entry, error) {
+			e, err := r.entryOf(open, text)
+			return e.withoutTombstones(), err
+		})
+	}
+	return Location{Partition: v.partition, Offset: v.offset, Hidden: hidden}, v.value != nil, err
+}
+
+func (e entry) withoutTombstones() (kept entry) {
+	for v := range e.versions() {
+		if v.value != nil {
+			kept = kept.with(&v)
+		}
+	}
+	return kept
 }

@@ -55,6 +55,9 @@ func (r *Rows) Read(ctx context.Context, name string, key []byte) (*Row, error) 
 		if !found || missing != nil && *missing == at { // without a successor, the record was purged or has expired
 			return nil, noRow(name)
 		}
+		if at.Hidden && keepsTombstones(r.Copies.Image(), topic) {
+			return nil, noRow(name)
+		}
 		var shown *Row
 		if name != topic.Name { // first, so that the stored record proves that the view has seen it
 			if shown, err = r.fetch(ctx, name, topic, at); err != nil {
@@ -67,10 +70,12 @@ func (r *Rows) Read(ctx context.Context, name string, key []byte) (*Row, error) 
 			return nil, err
 		case stored == nil:
 			missing = &at
+		case name != topic.Name && (shown == nil || shown.Record.Value == nil || !sameKey(shown, stored)):
+			return nil, noRow(name)
+		case at.Hidden:
+			return nil, notDeleted(name, at)
 		case name == topic.Name:
 			return stored, nil
-		case shown == nil || shown.Record.Value == nil || !sameKey(shown, stored):
-			return nil, noRow(name)
 		default:
 			return shown, nil
 		}
@@ -86,6 +91,23 @@ func sameKey(shown, stored *Row) bool {
 // noRow is the same for a missing row and a hidden one.
 func noRow(name string) error {
 	return errcode.New(errcode.UnknownRow, "%q has no row with this key", name)
+}
+
+// notDeleted is the error for a row that would return once its tombstone has expired. "No row" would confirm an erasure that
+// does not happen.
+func notDeleted(name string, at lookup.Location) error {
+	return errcode.New(errcode.InvalidRequest, "the tombstone of this key does not delete its row in %q, partition %d, offset %d, "+
+		"because it has another partition or spelling; write a tombstone with that record's exact key to that partition",
+		name, at.Partition, at.Offset)
+}
+
+// keepsTombstones reports whether all brokers keep the tombstones that hide rows of a topic, also without a reader.
+func keepsTombstones(image *metadata.Image, topic *metadata.Topic) bool {
+	return isTable(image, topic) || slices.Contains(metadata.History{Image: image}.FormerTables(), topic.ID)
+}
+
+func isTable(image *metadata.Image, topic *metadata.Topic) bool {
+	return slices.ContainsFunc(metadata.Tables{Image: image}.List(), func(t metadata.Table) bool { return t.Topic.ID == topic.ID })
 }
 
 // table returns the topic that a name reads from, if its rows can be read.
@@ -136,8 +158,7 @@ func (r *Rows) checkKeys(ctx context.Context, image *metadata.Image, view *metad
 
 // checkSize refuses to load a large topic that no stage uses as a table.
 func (r *Rows) checkSize(ctx context.Context, image *metadata.Image, name string, topic *metadata.Topic) error {
-	isTopic := func(t metadata.Table) bool { return t.Topic.ID == topic.ID }
-	if r.Copies.HasCopy(topic.Name) || slices.ContainsFunc(metadata.Tables{Image: image}.List(), isTopic) {
+	if r.Copies.HasCopy(topic.Name) || isTable(image, topic) {
 		return nil
 	}
 	described, err := r.Describe(ctx, topic.Name)

@@ -13,6 +13,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/recordtext"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/schemas"
+	"github.com/wasmill/wasmill/core/errcode"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -36,7 +37,9 @@ schema is printed as JSON. --json prints the whole record as stored. The command
 			}
 			return a.WithClient(func(c *client.Client) error {
 				row, err := c.Tables().Row(cmd.Context(), given[0], key)
-				if err != nil {
+				if client.IsCode(err, errcode.TableUnavailable) { // table list shows only the tables of stages
+					return exit.Hinted(err, "Retry shortly. 'wasmill transaction list --open' shows the transactions that a read waits for.")
+				} else if err != nil {
 					return err
 				}
 				if a.JSON {
