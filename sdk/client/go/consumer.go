@@ -98,7 +98,7 @@ type Consumer struct {
 	topicID   uint64
 	known     int32         // partitions that the topic had at the last look
 	looked    time.Time     // when that was; zero: look before the next fetch
-	lookEvery time.Duration // while more is waited for
+	lookEvery time.Duration // the interval between looks
 }
 
 // lookEvery is how soon a consumer, or a producer that writes, notices partitions that are added to its topic.

@@ -127,10 +127,10 @@ func (k *Consumer) seek(partition int32, start bound) {
 	slices.SortFunc(k.parts, func(a, b position) int { return int(a.Partition - b.Partition) })
 }
 
-// look asks whether the topic has got partitions, or is another one by now. A consumer that reads to an
-// end has no use for that, but after an outage.
+// look asks whether the topic has got partitions, or is another one by now. A consumer that reads to an end must ask too,
+// because it would otherwise continue at its offsets in a recreated topic.
 func (k *Consumer) look(ctx context.Context) error {
-	if !k.looked.IsZero() && (k.o.End != "" || time.Since(k.looked) < k.lookEvery) {
+	if !k.looked.IsZero() && time.Since(k.looked) < k.lookEvery {
 		return nil
 	}
 	t, err := k.c.Topic(ctx, k.o.Topic)

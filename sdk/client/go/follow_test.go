@@ -191,6 +191,19 @@ func TestConsumerOfAReplacedTopic(t *testing.T) {
 	}
 }
 
+// No fetch fails if the new topic has records at the consumer's offsets.
+func TestConsumerWithAnEndNoticesAReplacedTopic(t *testing.T) {
+	f, c := newFake(t)
+	f.fill(t, 0, 2, 2)
+	k := newConsumer(t, c, ConsumerOptions{End: Latest, MaxBytes: 1})
+	k.lookEvery = 0
+	next(t, k)
+	f.with(func() { f.topicID++ })
+	if n, err := k.Poll(t.Context(), func(*ConsumedRecord) error { return nil }); n > 0 || !errors.Is(err, ErrTopicReplaced) {
+		t.Errorf("read %d records of the new topic: %v", n, err)
+	}
+}
+
 func TestConsumerOfADeletedTopic(t *testing.T) {
 	f, c := newFake(t)
 	k := newConsumer(t, c, ConsumerOptions{})
