@@ -97,6 +97,29 @@ func TestSearchSaysHowFarItGot(t *testing.T) {
 	wantText(t, cliFailure(t, b, "consume", "numbers", "--where", some, "--group", "g"), "--group excludes --where")
 }
 
+func TestSearchCountsAcrossARecreatedTopic(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{})
+	c := b.Client(t)
+	topic(t, c, "t", 1)
+	produce(t, c, "t", 0, "old")
+	wantMatches(t, b, "t", "value exists", "old", "Searched 1 record; 1 matched")
+	p := harness.Begin(t, []string{"WASMILL_SERVER=" + b.URL}, "consume", "t", "--follow", "--where", "value exists", "--count", "3")
+	produce(t, c, "t", 0, "last")
+	harness.Eventually(t, patience, func(context.Context) error {
+		if !strings.Contains(p.Stdout(), "last") {
+			return fmt.Errorf("the matches so far are %q", p.Stdout())
+		}
+		return nil
+	})
+	p.Signal(t, syscall.SIGSTOP) // the command would wait only briefly for the new topic
+	cliOutput(t, b, "topic", "delete", "t")
+	topic(t, c, "t", 1)
+	produce(t, c, "t", 0, "new")
+	p.Signal(t, syscall.SIGCONT)
+	wantText(t, p.Result(t).Stderr, "Searched 3 records; 3 matched. Not finished; continue with --offset 0:1")
+}
+
 func TestSearchInEveryFormat(t *testing.T) {
 	t.Parallel()
 	b := harness.Start(t, harness.Options{})

@@ -48,16 +48,17 @@ func newSearch(e *env.Env, f consumeFlags, o *client.ConsumerOptions) *search {
 
 func (s *search) note(partition int32, next int64, got client.SearchProgress) {
 	s.mu.Lock()
-	p := s.partitions[partition]
-	if p == nil || got.From < p.next { // --tail begins again at an earlier offset
+	p, silent := s.partitions[partition], s.flags.tail > 0 && s.matches == 0
+	if p == nil || got.From < p.next && silent { // --tail begins again at an earlier offset
 		p = &searchedPartition{SearchProgress: client.SearchProgress{From: got.From}}
 		s.partitions[partition] = p
+	} else if got.From < p.next { // the topic was recreated
+		p.From, p.afterPrinted = got.From, 0
 	}
 	p.next, p.End, p.Searched, p.Unevaluated = next, got.End, p.Searched+got.Searched, p.Unevaluated+got.Unevaluated
 	if p.FirstUnevaluated == nil {
 		p.FirstUnevaluated = got.FirstUnevaluated
 	}
-	silent := s.flags.tail > 0 && s.matches == 0
 	s.mu.Unlock()
 	if silent {
 		s.show()
@@ -136,7 +137,7 @@ func (s *search) report(k *topicread.Consumer, failure error) {
 		return
 	}
 	searched, unevaluated, _, _ := s.totalsLocked()
-	fmt.Fprintf(s.Err, "Searched %s records; %s matched.", display.Count(searched), display.Count(s.matches))
+	fmt.Fprintf(s.Err, "Searched %s; %s matched.", display.Plural(searched, "record"), display.Count(s.matches))
 	if k != nil {
 		if offsets, complete := s.positionLocked(k); complete && failure == nil && !s.flags.follow {
 			fmt.Fprintf(s.Err, " Reached the end, at --offset %s", offsets)
