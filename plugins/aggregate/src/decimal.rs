@@ -2,6 +2,8 @@
 
 const PLACES: i32 = 18;
 const ONE: u128 = 10u128.pow(PLACES as u32);
+/// The inverse of 5^18 modulo 2^64. Multiplying by it divides a multiple of 5^18 exactly.
+const INVERSE: u64 = 0xc177_3b91_fac1_0669;
 
 /// Reads a JSON number, rounded to 18 places. `None` if it is above 1.7e20.
 pub fn parse(number: &[u8]) -> Option<i128> {
@@ -37,10 +39,15 @@ pub fn from_whole(n: u64) -> i128 {
 }
 
 pub fn write(n: i128, to: &mut Vec<u8>) {
-    let (whole, fraction) = (n.unsigned_abs() / ONE, (n.unsigned_abs() % ONE) as u64);
     if n < 0 {
         to.push(b'-');
     }
+    let n = n.unsigned_abs();
+    let exact = ((n >> PLACES) as u64).wrapping_mul(INVERSE); // spares whole numbers a slow division
+    if u128::from(exact) * ONE == n {
+        return write_whole(exact, to);
+    }
+    let (whole, fraction) = (n / ONE, (n % ONE) as u64);
     match u64::try_from(whole) {
         Ok(whole) => write_whole(whole, to),
         Err(_) => to.extend_from_slice(whole.to_string().as_bytes()),

@@ -1,4 +1,5 @@
-//! Sets of distinct values. Each value has its own key, after the set's *scope*, so a set has no size limit.
+//! Distinct values that have their own keys, after their set's *scope*. Sessions and sliding windows store all values
+//! so, because they move them between sets. Other windows use `sets`.
 
 use crate::input::Input;
 use crate::keys;
@@ -29,6 +30,16 @@ impl Member {
         }
         Member { bytes, length }
     }
+
+    /// The bytes after the column's id.
+    #[inline(always)]
+    pub fn text(&self) -> &[u8] {
+        &self.bytes[ID_BYTES..self.length]
+    }
+
+    pub fn key(&self, scope: &[u8]) -> Vec<u8> {
+        [scope, &self.bytes[..self.length]].concat()
+    }
 }
 
 /// The id in the bytes of a `Member`.
@@ -36,20 +47,14 @@ pub fn column_of(member: &[u8]) -> u32 {
     u32::from_be_bytes(Reader(member).array())
 }
 
-/// Calls `visit` with the index of the column and the key of each of a record's values.
-#[inline(always)]
-pub fn each_key(scope: &mut Vec<u8>, input: &Input, mut visit: impl FnMut(usize, &[u8])) {
-    let length = scope.len();
-    for (column, member) in &input.parts.distinct {
-        scope.truncate(length);
-        scope.extend_from_slice(&member.bytes[..member.length]);
-        visit(*column, scope);
-    }
-}
-
 /// Adds a record's values to a set that is counted later.
 pub fn collect(scope: &mut Vec<u8>, input: &Input) {
-    each_key(scope, input, |_, key| state::put(key, b""));
+    let length = scope.len();
+    for (_, member) in &input.parts.distinct {
+        scope.truncate(length);
+        scope.extend_from_slice(&member.bytes[..member.length]);
+        state::put(scope, b"");
+    }
 }
 
 /// Deletes a set. If it is large, timers at the given time continue.

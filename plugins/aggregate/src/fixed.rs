@@ -6,10 +6,11 @@
 use crate::config::Hops;
 use crate::input::Input;
 use crate::layout::Layout;
+use crate::sets::Values;
 use crate::stamp::Stamp;
 use crate::totals::Totals;
 use crate::wire::{self, Writer};
-use crate::{closed, decimal, distinct, emit, keys, Outcome, CODE_REGROUPED, CODE_TOO_MANY_TIES};
+use crate::{closed, decimal, emit, keys, Outcome, CODE_REGROUPED, CODE_TOO_MANY_TIES};
 use json::{respelled_value, Spelling};
 use std::rc::Rc;
 use wasmill::{state, Output};
@@ -127,6 +128,7 @@ impl Fixed {
             self.totals.clear();
         }
         if !self.totals.add(input) {
+            absorb(&mut self.scope);
             return Outcome::Added;
         }
         is_text |= !found && matches!(spelling, Spelling::Quoted) && respelled_value(group).is_some();
@@ -160,15 +162,15 @@ impl Fixed {
         Outcome::Added
     }
 
-    /// The result of the stored totals in `value` under their own settings, and whether they have distinct values.
+    /// The result of the stored totals in `value` under their own settings, and their distinct values.
     #[inline(never)]
-    fn result(&self, bounds: Bounds) -> (Vec<u8>, bool) {
+    fn result(&self, bounds: Bounds) -> (Vec<u8>, Values) {
         if self.value.starts_with(b"{") {
-            return (self.value.clone(), false);
+            return (self.value.clone(), Values::default());
         }
         let (totals, mut result) = (Totals::stored_like(&self.totals.layout, &self.value), Vec::with_capacity(256));
         totals.render(bounds, &mut result);
-        (result, totals.has_sets())
+        (result, totals.values)
     }
 
     /// Handles a window's timer. The settings may have changed since it was set.
@@ -179,17 +181,22 @@ impl Fixed {
         }
         if wire::load(key, &mut self.value) {
             let emitted = self.stamp.remove(&mut self.value).emitted && self.updates;
-            let (result, has_sets) = self.result(Some((start, end)));
+            let (result, values) = self.result(Some((start, end)));
             if !emitted {
                 emit(group, &result, Some(end), out);
             }
-            if has_sets {
-                distinct::sweep(scope_of(key, &mut self.scope), at);
-            }
+            values.delete(scope_of(key, &mut self.scope), at);
         }
         state::delete(key);
         closed::advance(end, &mut self.value);
     }
+}
+
+/// Makes the account count a record that has missed a top list as absorbed, which takes a write to the state. Deleting
+/// an absent key is such a write, and adds nothing to the changelog.
+#[inline(never)]
+fn absorb(key: &mut Vec<u8>) {
+    state::delete(keys::begin(b'a', key));
 }
 
 fn scope_of<'a>(key: &[u8], scope: &'a mut Vec<u8>) -> &'a mut Vec<u8> {

@@ -5,13 +5,15 @@
 //! | Byte | Rest | Content |
 //! |---|---|---|
 //! | `h` | | `horizon` |
-//! | `v` | The key of the totals, a `distinct::Member` | A distinct value of a fixed window |
+//! | `a` | | Never stored; see `fixed::absorb` |
+//! | `v` | The key of the totals, a `distinct::Member` | A distinct value of a fixed window that is in no page |
+//! | `p` | A scope without `PREFIX`, a number | A page of `sets` |
 //! | `x` | A scope's length, a key in it | The timer that continues `distinct::sweep` |
 //! | A `Mode` | A kind, the `Series`, more | See the mode's module |
 
 use crate::wire::{Reader, Writer, FOREIGN};
 
-const PREFIX: &[u8; 6] = b"\xff\0agg\xff";
+pub const PREFIX: &[u8; 6] = b"\xff\0agg\xff";
 /// Leaves room for the rest of the longest key.
 pub const MAX_GROUP: usize = wasmill::state::MAX_KEY - 256;
 
@@ -40,7 +42,7 @@ pub fn behind(prefix: &[u8]) -> Vec<u8> {
     [&prefix[..last], &[prefix[last] + 1]].concat()
 }
 
-/// FNV-1a, for settings only: records could be made to collide.
+/// FNV-1a. Records can be made to collide.
 pub fn hash(text: &[u8]) -> u32 {
     text.iter().fold(0x811c_9dc5, |hash, &c| (hash ^ u32::from(c)).wrapping_mul(0x0100_0193))
 }

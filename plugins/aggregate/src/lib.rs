@@ -18,6 +18,7 @@ mod order;
 mod queue;
 mod ranking;
 mod sessions;
+mod sets;
 mod sliding;
 mod stamp;
 mod stats;

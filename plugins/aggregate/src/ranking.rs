@@ -7,7 +7,7 @@
 //! | Kind | Rest of the key | Content |
 //! |---|---|---|
 //! | `PANE` | The pane's start, the group | Totals |
-//! | `SET` | The pane's start, the group, a `distinct::Member` | A distinct value. Such windows have one pane |
+//! | `SET` | The pane's start, the group | The scope of its `sets`. Such windows have one pane |
 //! | `WINDOW` | The window's end | Its `Progress`. The key without the end is the timer |
 //! | `CANDIDATE` | The window's end, an `order`, the group | The result without its rank |
 
@@ -19,7 +19,7 @@ use crate::step::Step;
 use crate::timer::Timer;
 use crate::totals::{self, Totals};
 use crate::wire::{self, Reader, Writer, FOREIGN};
-use crate::{distinct, emit, order, Outcome};
+use crate::{emit, order, sets, Outcome};
 use std::rc::Rc;
 use wasmill::{state, Output};
 
@@ -165,7 +165,7 @@ pub fn fire(timer: &Timer, out: &mut Output) {
     closing.progress.merged = closing.progress.merged || closing.merge_panes();
     if closing.progress.merged && closing.emit_best(out) {
         state::delete(&key);
-        distinct::sweep(&key_at(series, SET, end - series.length), timer.at);
+        sets::delete_all(&key_at(series, SET, end - series.length), timer.at);
     } else {
         closing.progress.store(&key);
     }

@@ -3,6 +3,7 @@
 use crate::decimal;
 use crate::wire::{Reader, Writer, FOREIGN};
 use json::members;
+use wasmill::bytes::{find, only, starts_with};
 
 /// The sum after an overflow in a merge. A merge runs in a timer, so it has no record to fail.
 const OVERFLOW: i128 = i128::MIN;
@@ -20,6 +21,30 @@ pub struct Stats {
 /// Visits the members of stored JSON.
 pub fn each(object: &[u8], mut visit: impl FnMut(&[u8], &[u8])) {
     members(object, |m| visit(&object[m.key], &object[m.value])).expect(FOREIGN);
+}
+
+/// Holds the part of a stored result that has not been read.
+pub struct Rendered<'a>(pub &'a [u8]);
+
+impl<'a> Rendered<'a> {
+    #[inline(always)]
+    pub fn skip(&mut self, expected: &[u8]) -> Option<()> {
+        starts_with(self.0, expected).then(|| self.0 = &self.0[expected.len()..])
+    }
+
+    /// Reads the number that follows an expected text.
+    #[inline(always)]
+    pub fn number(&mut self, expected: &[u8]) -> Option<&'a [u8]> {
+        self.skip(expected)?;
+        Some(self.token())
+    }
+
+    #[inline(never)]
+    fn token(&mut self) -> &'a [u8] {
+        let (token, rest) = self.0.split_at(find(self.0, 0, [only(b','), only(b'}')]));
+        self.0 = rest;
+        token
+    }
 }
 
 impl Stats {
@@ -81,6 +106,18 @@ impl Stats {
             _ => (),
         });
         s
+    }
+
+    /// Like `parse`, but faster. It starts after the field's name, and fails if the field is partial.
+    pub fn parse_complete(text: &mut Rendered) -> Option<Self> {
+        let mut s = Stats { count: decimal::whole(text.number(br#":{"count":"#)?), ..Stats::default() };
+        if s.count > 0 {
+            s.sum = decimal::parse(text.number(br#","sum":"#)?)?;
+            s.min = decimal::parse(text.number(br#","min":"#)?)?;
+            s.max = decimal::parse(text.number(br#","max":"#)?)?;
+            text.number(br#","avg":"#)?;
+        }
+        text.skip(b"}").map(|()| s)
     }
 
     pub fn render(&self, to: &mut Vec<u8>) {

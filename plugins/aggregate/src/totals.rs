@@ -2,21 +2,17 @@
 
 use crate::input::Input;
 use crate::layout::{Column, Layout, Measure};
-use crate::stats::{each, Stats};
+use crate::sets::{Set, Values};
+use crate::stats::{each, Rendered, Stats};
 use crate::wire::{Reader, Writer, FOREIGN};
-use crate::{decimal, distinct, top};
+use crate::{decimal, top};
 use std::rc::Rc;
-use wasmill::{bytes::equal, state};
+use wasmill::bytes::equal;
 
 /// The first byte of encoded totals. Totals that are stored as their result begin with a brace.
-const VERSION: u8 = 1;
-
-#[derive(Clone, Copy, Default)]
-struct Distinct {
-    count: u64,
-    /// The value of the set's entries. Others are left from before a change of the settings, and do not count.
-    epoch: u64,
-}
+const VERSION: u8 = 2;
+/// Totals of this version have no `Values`.
+const KEYED_VERSION: u8 = 1;
 
 /// A first or last value. It is empty if no record has one.
 #[derive(Clone, Default)]
@@ -30,7 +26,9 @@ pub struct Totals {
     /// With top records, it omits the records that were not among them.
     count: u64,
     stats: Vec<Stats>,
-    distinct: Vec<Distinct>,
+    distinct: Vec<Set>,
+    /// Empty in sessions and sliding windows.
+    pub values: Values,
     picks: Vec<Pick>,
     top: Vec<u8>,
     /// Some records were added before the settings asked for one of the totals, other than a numeric field.
@@ -45,7 +43,8 @@ impl Totals {
             layout: layout.clone(),
             count: 0,
             stats: vec![Stats::default(); layout.fields.len()],
-            distinct: vec![Distinct::default(); layout.distinct.len()],
+            distinct: vec![Set::default(); layout.distinct.len()],
+            values: Values::default(),
             picks: vec![Pick::default(); layout.picks.len()],
             top: Vec::new(),
             partial: false,
@@ -78,6 +77,7 @@ impl Totals {
     #[inline(always)]
     pub fn clear(&mut self) {
         self.epoch = 0;
+        self.values.clear();
         self.restart();
     }
 
@@ -87,7 +87,7 @@ impl Totals {
         (self.count, self.partial) = (0, false);
         self.epoch += u64::from(!self.distinct.is_empty());
         self.stats.fill(Stats::default());
-        self.distinct.fill(Distinct { count: 0, epoch: self.epoch });
+        self.distinct.iter_mut().zip(0..).for_each(|(set, index)| *set = Set { count: 0, epoch: self.epoch, index });
         self.picks.iter_mut().for_each(|pick| pick.value.clear());
         self.top.clear();
     }
@@ -132,15 +132,8 @@ impl Totals {
     }
 
     /// Adds a record's values to the set in a scope, and counts the new ones.
-    pub fn add_distinct(&mut self, scope: &mut Vec<u8>, input: &Input, buffer: &mut Vec<u8>) {
-        distinct::each_key(scope, input, |i, key| {
-            let set = &mut self.distinct[i];
-            if !state::get_into(key, buffer) || Reader(buffer).uint() != set.epoch {
-                buffer.clear();
-                state::put(key, buffer.uint(set.epoch));
-                set.count += 1;
-            }
-        });
+    pub fn add_distinct(&mut self, scope: &[u8], input: &Input, buffer: &mut Vec<u8>) {
+        self.values.add(scope, &input.parts.distinct, &mut self.distinct, buffer);
     }
 
     /// Counts distinct values of the column with an id, if the layout still has it.
@@ -181,12 +174,15 @@ impl Totals {
         to.bytes(&self.layout.text).uint(self.count).uint(self.partial.into()).uint(self.epoch);
         self.stats.iter().for_each(|stats| stats.encode(to));
         for set in &self.distinct {
-            to.uint(set.count).uint(set.epoch);
+            to.uint(set.count).uint(set.epoch).uint(set.index);
         }
         for pick in &self.picks {
             to.time(pick.at).bytes(&pick.value);
         }
         to.bytes(&self.top);
+        if self.has_sets() {
+            self.values.encode(to);
+        }
     }
 
     /// Reads what `encode` wrote, or `render` for plain totals, possibly in another layout.
@@ -194,7 +190,7 @@ impl Totals {
     pub fn read(&mut self, stored: &[u8]) {
         match stored {
             [b'{', ..] => self.parse(stored),
-            [VERSION, rest @ ..] => self.decode(stored, Reader(rest)),
+            [VERSION | KEYED_VERSION, rest @ ..] => self.decode(stored, Reader(rest)),
             _ => panic!("{FOREIGN}"),
         }
     }
@@ -202,6 +198,29 @@ impl Totals {
     fn parse(&mut self, stored: &[u8]) {
         self.clear();
         self.partial = !self.layout.is_plain();
+        if self.parse_own(Rendered(stored)).is_none() {
+            self.parse_any(stored);
+        }
+    }
+
+    /// Reads a result in one pass, if it has exactly the fields of the layout and none of them is partial.
+    #[inline(always)]
+    fn parse_own(&mut self, mut text: Rendered) -> Option<()> {
+        if text.number(br#"{"start":"#).is_some() {
+            text.number(br#","end":"#)?;
+        }
+        text.0 = text.0.get(1..)?; // a brace or a comma
+        self.count = decimal::whole(text.number(br#""count":"#)?);
+        for (i, (column, stats)) in self.layout.fields.iter().zip(&mut self.stats).enumerate() {
+            text.skip(if i == 0 { br#","fields":{"# } else { b"," })?;
+            text.skip(&column.name)?;
+            *stats = Stats::parse_complete(&mut text)?;
+        }
+        Some(())
+    }
+
+    #[cold]
+    fn parse_any(&mut self, stored: &[u8]) {
         self.stats.fill(Stats::PARTIAL);
         each(stored, |name, value| match name {
             br#""count""# => self.count = decimal::whole(value),
@@ -221,18 +240,27 @@ impl Totals {
         }
         (self.count, self.partial, self.epoch) = (r.uint(), r.flag(), r.uint());
         self.stats.fill_with(|| Stats::decode(&mut r));
-        self.distinct.fill_with(|| Distinct { count: r.uint(), epoch: r.uint() });
+        let keyed = stored[0] == KEYED_VERSION;
+        for (set, i) in self.distinct.iter_mut().zip(0..) {
+            *set = Set { count: r.uint(), epoch: r.uint(), index: if keyed { i } else { r.uint() } };
+        }
         for pick in &mut self.picks {
             pick.at = r.time();
             r.bytes().clone_into(&mut pick.value);
         }
         r.bytes().clone_into(&mut self.top);
+        if keyed || !self.has_sets() {
+            self.values.clear();
+            self.values.keyed = self.has_sets();
+        } else {
+            self.values.decode(&mut r);
+        }
     }
 
     /// Takes from totals of another layout what this one has too. The rest is partial.
     #[cold]
     fn adopt(&mut self, old: Totals) {
-        self.epoch = old.epoch;
+        (self.epoch, self.values) = (old.epoch, old.values);
         self.restart();
         if old.count == 0 {
             return;
