@@ -71,6 +71,9 @@ type StageSpec struct {
 	// PauseCode, unless 0, is a rejection that pauses a derivation whatever OnError is, because the record is not at fault.
 	// A failure of a timer and a refused output then pause it too: the stage has other records' data in its state.
 	PauseCode uint16
+	// ClosesWindows means that the outputs of the module's timers are the only trace of many records. A failure of a timer pauses a
+	// derivation. So does a failure on an output, in this stage or a later one, if that stage has on_error=drop.
+	ClosesWindows bool
 
 	// MayRoute reports whether the module may write to another topic. nil allows all.
 	MayRoute func(topic string) bool
@@ -190,6 +193,8 @@ type stage struct {
 	counters     []string
 	pauseCode    uint16
 
+	closesWindows bool
+
 	exhausted atomic.Int64 // records in a row that the module did not come to an end on
 }
 
@@ -265,7 +270,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 		breaker: breaker{observer: pool.Observer(), module: s.label()}, log: failureLog{noReasons: noLog}, stateful: stateful,
 		plainOutputs: stateful && slices.Contains(m.Info().Exports, abi.ExportPlainOutputs),
 		decodedKeys:  slices.Contains(m.Info().Exports, abi.ExportDecodedKeys),
-		inSourceTime: s.InSourceTime, timing: s.Timing,
+		inSourceTime: s.InSourceTime, timing: s.Timing, closesWindows: s.ClosesWindows,
 		plainKeys: s.PlainKeys, counters: s.Counters, pauseCode: s.PauseCode, timerBytes: cmp.Or(s.TimerBytes, maxTimerBytes),
 	}, nil
 }

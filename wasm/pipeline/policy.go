@@ -28,7 +28,7 @@ type cause struct {
 	code    uint16
 	message string
 	waived  bool // on_error=pause does not apply
-	limit   bool // see StageSpec.PauseCode
+	limit   bool // see Fault.Limit
 }
 
 // waivedPrefix begins the message of a record that was discarded by Input.Waive.
@@ -63,8 +63,8 @@ func (r *run) failBy(i int, c cause, ofResults bool) {
 	r.outcome.Failed++
 	r.current.log.note(r.pipeline.now(), c.message)
 	policy := r.current.policy
-	if c.limit = ofResults && r.current.pauseCode != 0; c.limit {
-		policy, c.message = abi.OnErrorPause, c.message+"; correct the stage or its destination and resume the derivation"
+	if remedy := r.remedy(i, ofResults); remedy != "" {
+		policy, c.limit, c.message = abi.OnErrorPause, true, c.message+remedy
 	}
 	if policy == abi.OnErrorSkip && r.call.Timer {
 		policy = abi.OnErrorDrop // there is no record to pass on
@@ -175,6 +175,9 @@ func (r *run) deadLetter(i int, c cause, topic string) bool {
 	}
 	if err := r.mayLeave(i, letter, Leaving{Topic: topic, Partition: abi.ByKey, DeadLetter: true}); err != nil {
 		c.message += " (and the dead-letter topic: " + err.Error() + ")"
+		if r.isWindowResult(i) {
+			c.limit, c.message = true, c.message+"; create or correct the dead-letter topic and resume the derivation"
+		}
 		r.refuseRecord(i, c)
 		return false
 	}

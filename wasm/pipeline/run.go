@@ -67,7 +67,7 @@ func (p *Pipeline) Run(ctx context.Context, in Input, out *Result) error {
 			}
 			return fmt.Errorf("pipeline %s: stage %d: %w", p.name, i, err)
 		}
-		r.from = *r.to
+		r.from, r.windows = *r.to, windowResults{passed: r.windows.passed || s.closesWindows}
 	}
 	out.finish(in.Records)
 	return nil
@@ -92,7 +92,8 @@ type run struct {
 	leaving Leaving // what Leave is asked about: its address is on the heap already
 	held    int64   // bytes of what the run made that count as memory of modules
 
-	tables stageTables // of current
+	tables  stageTables // of current
+	windows windowResults
 
 	state      *State  // nil unless a stage is stateful
 	stateBytes int     // changed by the run
@@ -252,10 +253,13 @@ func (r *run) apply(a, b int, actions []abi.Action) {
 		for n < len(actions) && actions[n].Index == first.Index {
 			n++
 		}
-		if n == 1 && first.Kind == abi.Keep {
+		switch {
+		case n == 1 && first.Kind == abi.Keep:
 			next = i + int(first.Count)
 			r.keep(i, next)
-		} else {
+		case r.closesWindow():
+			r.applyResults(i, actions[:n])
+		default:
 			r.record(i, actions[:n])
 		}
 		actions = actions[n:]

@@ -233,7 +233,7 @@ func (s *statefulRun) passBound(fired int64) {
 
 // statefulCall processes the only record of r.from, and returns the size of what it has produced.
 func (r *run) statefulCall(st *state.Stage) (size int, err error) {
-	failed := r.outcome.Failed
+	before := r.outcome.Failed - r.windows.refused
 	r.call.BaseTimestamp = r.from.records[0].Timestamp
 	if at := r.call.BaseTimestamp; r.state.Held && !r.call.Timer {
 		st.BeginHeld(at, !r.current.inSourceTime && (r.state.Tick != nil || at != r.in.Records[r.source(0)].Timestamp))
@@ -249,10 +249,11 @@ func (r *run) statefulCall(st *state.Stage) (size int, err error) {
 		return 0, err
 	}
 	r.nth++
-	if r.outcome.Failed == failed {
+	failed := r.outcome.Failed-r.windows.refused > before
+	if !failed {
 		st.Counters.Keep()
 	}
-	if r.outcome.Failed > failed || len(r.out.actions) > 0 && r.out.actions[0].Kind == abi.Reject {
+	if failed || len(r.out.actions) > 0 && r.out.actions[0].Kind == abi.Reject {
 		st.Abort()
 		return 0, nil
 	}
