@@ -9,12 +9,16 @@ import (
 // splitTimerBytes is copiedTimerBytes for results that split makes up to 1,000 records of.
 const splitTimerBytes = 512 << 10
 
-// configureAggregate completes an aggregate whose results can be large or depend on earlier timers. later are the stages after it.
+// configureAggregate completes a stage that aggregates. later are the stages after it.
 func configureAggregate(s *pipeline.StageSpec, later []shuffle.Stage) {
-	if builtin.IsPlainAggregate(s.Config) {
-		return
+	s.ClosesWindows = true
+	plain := builtin.IsPlainAggregate(s.Config)
+	if !plain { // an update can be refused because of the other records in it
+		s.PauseCode = builtin.AggregateTooManyTies
 	}
-	s.PauseCode, s.TimerBytes = builtin.AggregateTooManyTies, copiedTimerBytes
+	if !plain || len(later) > 0 {
+		s.TimerBytes = copiedTimerBytes
+	}
 	if shuffle.Has(later, "split") {
 		s.TimerBytes = splitTimerBytes
 	}
