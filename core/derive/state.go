@@ -264,6 +264,7 @@ func (s *stretch) withState(ctx context.Context) (_ context.Context, end func(ke
 		return ctx, func(bool) {}
 	}
 	s.state, s.stateBefore = &pipeline.State{Table: s.table, Begin: s.begin, End: s.end, Held: s.plan.Held}, s.table.Usage().Bytes
+	s.state.NoCounters = s.Loader.Image().AgreedVersion() < metadata.InputsVersion
 	table := s.table
 	table.SetLimit(int(s.State.Store.Share()))
 	return pipeline.WithState(ctx, s.state), func(keep bool) {

@@ -33,6 +33,8 @@ type State struct {
 	Begin, End int64
 	// Held says that records do not advance stream time; only ticks do.
 	Held bool
+	// NoCounters says that StageSpec.Counters are not stored, because some brokers could not read them.
+	NoCounters bool
 	// Tick, unless nil, makes the run advance stream time. Its input is then one placeholder, which no stage sees. The
 	// outputs of timers have the placeholder as their source.
 	Tick *state.Tick
@@ -104,7 +106,9 @@ func (r *run) statefulCalls() error {
 	r.detail()
 	all, base, st := r.from, r.call.BaseTimestamp, r.state.Table.Stage(r.current.stateName)
 	r.call.State = st
-	st.Counters.Track(r.current.counters)
+	if !r.state.NoCounters {
+		st.Counters.Track(r.current.counters)
+	}
 	st.NoteDelay(r.current.timing.Delay)
 	defer r.current.pool.Reserve(&r.use)()
 	defer func() { r.from, r.call.State, r.call.Timer, r.call.BaseTimestamp, r.nth = all, nil, false, base, 0 }()
