@@ -41,8 +41,9 @@ func (b *balance) open(d *metadata.Derivation) bool {
 // book keeps the account of one source partition, across the tasks that derive from it on this broker.
 type book struct {
 	known atomic.Bool // a task has resumed since this broker last ceased to lead the partition
-	// join is stored in the state, and not with the account. It is nil unless the task joins.
+	// join and late are stored in the state, and not with the account. join is nil unless the task joins.
 	join atomic.Pointer[account.JoinCounts]
+	late atomic.Int64
 	// reached is the offset at which the last replaced task has ended. Only Manager.Reconcile uses it.
 	reached int64
 
@@ -65,14 +66,19 @@ func (b *book) add(t account.Tally, d *metadata.Derivation, lost loss) {
 	b.current.tally.Add(t)
 }
 
-// noteJoin copies the counters from the state of a task, if it joins. table may be nil.
-func (b *book) noteJoin(p *transform.Pipeline, table *state.Table) {
-	if !p.Partitioning().Joins || table == nil {
-		return
+// noteCounters copies the counters from the state of a task. table may be nil. Only join, which comes first, and aggregate have any.
+func (b *book) noteCounters(p *transform.Pipeline, table *state.Table) {
+	var late int64
+	if by := p.Partitioning(); table != nil && (by.Joins || by.Aggregates) {
+		for i, name := range p.StateNames() {
+			if counters := &table.Stage(name).Counters; i == 0 && by.Joins {
+				b.join.Store(account.JoinCountsOf(counters.Total))
+			} else {
+				late += counters.Total(account.LateCounter)
+			}
+		}
 	}
-	if names := p.StateNames(); len(names) > 0 {
-		b.join.Store(account.JoinCountsOf(table.Stage(names[0]).Counters.Total))
-	}
+	b.late.Store(late)
 }
 
 func (b *book) openParts() account.Partial {
@@ -136,7 +142,7 @@ func (b *book) part(d *metadata.Derivation, now time.Time) account.Part {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	part := b.current.tally.Part(b.current.open(d), now).Since(b.current.since)
-	part.Record, part.Account.Join = b.current.record, b.join.Load()
+	part.Record, part.Account.Join, part.Account.Late = b.current.record, b.join.Load(), b.late.Load()
 	return part
 }
 

@@ -182,7 +182,7 @@ func (t *task) attempt(ctx context.Context) error {
 	if err := t.resume(ctx); err != nil {
 		return err
 	}
-	t.book.noteJoin(t.pipeline, t.table)
+	t.book.noteCounters(t.pipeline, t.table)
 	t.book.known.Store(true)
 	t.publish()
 	t.noteBegun()
@@ -342,7 +342,7 @@ func (t *task) advance(ctx context.Context) (moved bool, err error) {
 	if next, err = t.derive(ctx, f); err != nil {
 		return false, err
 	}
-	t.book.noteJoin(t.pipeline, t.table)
+	t.book.noteCounters(t.pipeline, t.table)
 	t.next.Store(next)
 	t.failed.Store(nil)
 	return true, nil

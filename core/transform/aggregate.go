@@ -2,6 +2,7 @@ package transform
 
 import (
 	"github.com/wasmill/wasmill/core/internal/schema/builtin"
+	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
@@ -11,7 +12,7 @@ const splitTimerBytes = 512 << 10
 
 // configureAggregate completes a stage that aggregates. later are the stages after it.
 func configureAggregate(s *pipeline.StageSpec, later []shuffle.Stage) {
-	s.ClosesWindows = true
+	s.ClosesWindows, s.Counters = true, []string{account.LateCounter}
 	plain := builtin.IsPlainAggregate(s.Config)
 	if !plain { // an update can be refused because of the other records in it
 		s.PauseCode = builtin.AggregateTooManyTies

@@ -44,6 +44,7 @@ function Details({ account }: { account: Account }) {
         ]}
       />
       {account.join && <p>{joinText(account.join)}</p>}
+      {account.late !== undefined && <p>Aggregate: {formatInt(account.late)} late</p>}
       {discarded.records > 0 && (
         <Notice tone={account.problem ? "danger" : "neutral"}>
           Discarded {plural(discarded.records, "record")}, the last at {formatTime(discarded.last_at)}:{" "}

@@ -31,8 +31,11 @@ func (p Position) PartitionName() string { return api.PartitionName(p.Topic, p.P
 // JoinCounts is the part of an account that a join keeps in its state.
 type JoinCounts = api.JoinCounts
 
+// LateCounter is the counter in which the plugins join and aggregate count late records.
+const LateCounter = "late"
+
 // JoinCounters are the counters of the plugin join.
-var JoinCounters = []string{"matched", "unmatched", "late"}
+var JoinCounters = []string{"matched", "unmatched", LateCounter}
 
 // JoinCountsOf returns the counts of a join, given the total of each of JoinCounters.
 func JoinCountsOf(total func(counter string) int64) *JoinCounts {
@@ -104,7 +107,7 @@ func Sum(parts []Part) *api.Account {
 			sum.Join = cmp.Or(sum.Join, new(api.JoinCounts))
 			sum.Join.Matched, sum.Join.Unmatched, sum.Join.Late = sum.Join.Matched+j.Matched, sum.Join.Unmatched+j.Unmatched, sum.Join.Late+j.Late
 		}
-		sum.Records += part.Account.Records
+		sum.Records, sum.Late = sum.Records+part.Account.Records, sum.Late+part.Account.Late
 		sum.Partial, problem = sum.Partial || part.Account.Partial, problem || part.Problem
 	}
 	if d := sum.Discarded; problem {

@@ -65,6 +65,9 @@ func accountTable(w io.Writer, a *client.Account) error {
 	if j := a.Join; j != nil {
 		fmt.Fprintf(w, "Join: %s matched, %s unmatched, %s late\n", display.Count(j.Matched), display.Count(j.Unmatched), display.Count(j.Late))
 	}
+	if a.Late > 0 {
+		fmt.Fprintf(w, "Aggregate: %s late\n", display.Count(a.Late))
+	}
 	if a.Discarded.Records == 0 {
 		return nil
 	}
