@@ -20,6 +20,8 @@ type flow struct {
 	totals    *totals // may be nil
 	pairs     *pairs  // may be nil
 	rounds    []flowRound
+
+	aggregations []*aggregation
 }
 
 // stream is a topic that gets records from outside the flow.
@@ -113,6 +115,7 @@ func generateFlow(seed uint64) *setup {
 	}
 	g.addTotals()
 	g.addPairs()
+	g.addAggregations()
 	return s
 }
 
@@ -379,42 +382,4 @@ func (g *flowGenerator) item(s *stream, n int64) item {
 		g.members[e.window()]++
 	}
 	return e
-}
-
-func (f *flow) String() string {
-	var text strings.Builder
-	for _, s := range append([]*stream{f.rows}, f.streams...) {
-		fmt.Fprintf(&text, "stream %s by %s, %d partitions\n", s.name, s.entry, s.partitions)
-	}
-	for _, t := range f.topics {
-		fmt.Fprintf(&text, "topic %s, %d partitions, %v\n", t.name, t.partitions, t.config)
-	}
-	for _, o := range f.outlets {
-		fmt.Fprintf(&text, "%s of %s\n", o.kind, o.source.name)
-	}
-	described := map[*role]string{}
-	for version, m := range f.manifests {
-		fmt.Fprintf(&text, "manifest %d, sink batches of %d\n", version, m.batchSize)
-		for _, s := range m.steps {
-			if now := s.String(); now != described[s.role] {
-				described[s.role] = now
-				fmt.Fprintf(&text, "\t%s\n", now)
-			}
-		}
-	}
-	for i, r := range f.rounds {
-		fmt.Fprintf(&text, "round %d, %s, %s: %s\n", i, r.first.producer, r.second.producer, r.text)
-	}
-	return text.String()
-}
-
-func (s step) String() string {
-	if s.absent {
-		return "no " + s.name
-	}
-	text := fmt.Sprintf("%s %s from %s to %s", s.place.name, s.name, s.source.name, s.output.name)
-	for _, a := range s.actions {
-		text += fmt.Sprintf("\n\t\t%s %s", a.Module, a.Config)
-	}
-	return text
 }

@@ -54,7 +54,7 @@ func (r *flowRun) writeManifest(version int) string {
 		if s.place == inDerivation {
 			entry["output"], entry["start_from"] = s.output.name, s.start
 		}
-		if s.output == r.windows {
+		if r.hasWindows(s) {
 			entry["idle_timeout_ms"] = idleTimeoutMS
 		}
 		if r.pairs != nil && s.output == r.pairs.output {

@@ -87,6 +87,9 @@ func (r *flowRun) execute(timeout *time.Timer) {
 		}
 		if i == len(r.flow.rounds)-1 && r.windows != nil && !r.failed() {
 			r.checkWindows(out)
+			for _, a := range r.aggregations {
+				r.checkAggregation(a, out)
+			}
 		}
 	}
 	r.checkUnchanged()

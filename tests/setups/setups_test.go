@@ -9,7 +9,7 @@
 // acknowledged inputs. One manifest must explain all that became of an event.
 //
 // To test something new, add an entry to a table: formats, stageKinds, redactions, pipelines, branches, changes,
-// encoders, producers or consumers; for flows, flowChanges, diversions or outletKinds.
+// encoders, producers or consumers; for flows, flowChanges, diversions, outletKinds or aggregateModes.
 package setups
 
 import (
@@ -142,7 +142,7 @@ func TestEveryKind(t *testing.T) {
 func TestEveryKindOfFlow(t *testing.T) {
 	t.Parallel()
 	seeds, covered := coveringSeeds(generateFlow)
-	for _, kind := range slices.Concat(flowChanges.names(), diversions.names(), outletKinds.names(), producers.names(), []string{
+	for _, kind := range slices.Concat(flowChanges.names(), diversions.names(), outletKinds.names(), producers.names(), aggregateModes.names(), []string{
 		"rows by producer", "rows by link", "rows by webhook", "events by producer", "events by link", "events by webhook", "2 fillers",
 		"repartitioned filler", "repartitioned step", "windows by a field", "add a step", "remove a step", "replace a step",
 		"table behind a paused link", "windows of a paused link and another stream", "add partitions before a backlog",
