@@ -104,7 +104,7 @@ func TestPolicyPassesOnlyTheRefusedResult(t *testing.T) {
 				awaitEnd(t, k.c, "letters", 0, 1)
 				letters := rows(t, k.c, "letters", 0)
 				if h := letters[0].Headers; len(letters) != 1 || string(h[0].Value) != large || string(h[1].Value) != result(0, 2) {
-					t.Errorf("the dead letters are %.200q", letters)
+					t.Errorf("%d dead letters; the first has the headers %.200q", len(letters), h)
 				}
 			}
 			if c.ranked { // its keys are not text
