@@ -317,6 +317,8 @@ export interface Account {
   partial?: boolean;
   /** Present if a stage is the plugin join. The counts begin anew with the state of that stage. */
   join?: JoinCounts;
+  /** The records that the plugin aggregate found late. Not a further outcome. It needs format version 16, and begins anew with the state of that stage. */
+  late?: number;
 }
 
 /** Activity is the response to GET /v1/activity. It is one broker's traffic in the last hour, or since its start. */
