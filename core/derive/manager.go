@@ -100,10 +100,7 @@ func pipelineSpec(step *metadata.Derivation, version uint64) transform.Spec {
 	d := step.Declared()
 	spec := transform.Spec{
 		Name: d.Name, Version: version, Place: abi.PlaceDerivation, Topic: sourceOf(step, inputOf(step)), Output: d.Output,
-		Stages: d.Stages, Shuffle: d.Shuffle, Tail: step.IsTail(), Inputs: d.Inputs,
-		// The state has then begun under metadata.FlowVersion. An earlier release writes the results of a second window at
-		// later source offsets, so a stretch that one began and the other finished would lose or repeat them.
-		PassesTime: d.KeySchema != 0,
+		Stages: d.Stages, Shuffle: d.Shuffle, Tail: step.IsTail(), Inputs: d.Inputs, PassesTime: d.PassesTime,
 	}
 	if r := d.RetiredVersion(version); r != nil {
 		spec.Stages, spec.Shuffle = r.Stages, r.Shuffle

@@ -16,7 +16,7 @@ const (
 	// KnownVersion is the newest that this broker knows. Version 4 also stands for internal topics, and
 	// entries of partitions, that earlier ones would take for something else. Version 6 adds leader epochs to the
 	// state of consumers, and partition snapshots without the aborted transactions that compaction has removed.
-	KnownVersion = InputsVersion
+	KnownVersion = WindowsVersion
 	// SecurityVersion adds users, tokens, ACLs, quotas, secrets, stage routes and owners of producer ids. It also covers
 	// re-keying derivations, and the groups, transactions and topic settings of Kafka clients.
 	SecurityVersion = 7
@@ -42,6 +42,8 @@ const (
 	FlowVersion = 15
 	// InputsVersion adds derivations with several inputs.
 	InputsVersion = 16
+	// WindowsVersion adds Derivation.PassesTime.
+	WindowsVersion = 17
 )
 
 // AgreeVersion says that every broker, from now on, knows the commands of a version. The agreed version never

@@ -225,6 +225,10 @@ type Derivation struct {
 	// KeySchema is the id of the schema in which a count by key stores its groups, or KeySchemaUnseen. It is 0 if the state
 	// may have them in any schema. It needs FlowVersion.
 	KeySchema int `json:"key_schema,omitempty"`
+	// PassesTime means that its state has begun under WindowsVersion, so that a window advances the stream time of later stages.
+	// Their results then belong to other source offsets: records that were derived in part under the other rule would lose or
+	// repeat some.
+	PassesTime bool `json:"passes_time,omitempty"`
 	// Converted is the version that a NoteStrays or an OrderRows has made, or 0.
 	Converted uint64 `json:"converted,omitempty"`
 	// Inputs lists the sources if there are several. Topic is then the first of them.

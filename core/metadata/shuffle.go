@@ -176,6 +176,7 @@ func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error
 	var was *Shuffle
 	if old != nil {
 		was, d.Strays, d.RuledOut, d.KeySchema = old.Shuffle, old.Strays, old.RuledOut, old.KeySchema
+		d.PassesTime = old.PassesTime
 	}
 	if g == nil && was == nil {
 		return nil
@@ -185,7 +186,7 @@ func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error
 	}
 	inherited := inheritedState(old, d, current)
 	if inherited == "" && len(d.Removed) == 0 {
-		g.expectKeySchema(d)
+		s.beginState(g, d)
 	}
 	if was == nil {
 		switch {
@@ -239,7 +240,7 @@ func (s shuffles) replay(g *Grouping, old, d *Derivation) error {
 	if err := g.check(d); err != nil {
 		return err
 	}
-	if g.expectKeySchema(d); s.spans(g, old, d) {
+	if s.beginState(g, d); s.spans(g, old, d) {
 		shuffle := g.shuffle()
 		if old.Shuffle != nil { // the new totals must replace the old ones in their partitions
 			shuffle.Partitioner = old.Shuffle.Partitioner
@@ -250,6 +251,12 @@ func (s shuffles) replay(g *Grouping, old, d *Derivation) error {
 		g.resetStrays(d, s.Topic(d.Topic))
 	}
 	return nil
+}
+
+// beginState prepares a derivation that begins without state.
+func (s shuffles) beginState(g *Grouping, d *Derivation) {
+	g.expectKeySchema(d)
+	d.PassesTime = d.PassesTime || g.Stateful && s.AgreedVersion() >= WindowsVersion
 }
 
 func (g *Grouping) shuffle() Shuffle { return Shuffle{Stage: g.Stage, By: g.By, Merged: g.Merged} }

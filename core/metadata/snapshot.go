@@ -36,7 +36,8 @@ const (
 	snapshotNinth    = 9  // from ConnectorVersion
 	snapshotTenth    = 10 // from CustodyVersion
 	snapshotEleventh = 11 // from FlowVersion
-	snapshotNewest   = 12 // from InputsVersion
+	snapshotTwelfth  = 12 // from InputsVersion
+	snapshotNewest   = 13 // from WindowsVersion
 	snapshotHeader   = 24
 )
 
@@ -90,8 +91,11 @@ type body struct {
 
 // version is the oldest format that has all of the body.
 func (b *body) version() uint32 {
-	if b.AgreedVersion >= InputsVersion {
+	if b.AgreedVersion >= WindowsVersion {
 		return snapshotNewest
+	}
+	if b.AgreedVersion >= InputsVersion {
+		return snapshotTwelfth
 	}
 	if b.AgreedVersion >= FlowVersion {
 		return snapshotEleventh

@@ -11,15 +11,16 @@ import (
 const splitTimerBytes = 512 << 10
 
 // configureAggregate completes a stage that aggregates. later are the stages after it.
-func configureAggregate(s *pipeline.StageSpec, later []shuffle.Stage) {
+func configureAggregate(s *pipeline.StageSpec, later []shuffle.Stage, passesTime bool) {
 	s.ClosesWindows, s.Counters = true, []string{account.LateCounter}
 	plain := builtin.IsPlainAggregate(s.Config)
 	if !plain { // an update can be refused because of the other records in it
 		s.PauseCode = builtin.AggregateTooManyTies
 	}
-	if !plain || len(later) > 0 {
-		s.TimerBytes = copiedTimerBytes
+	if plain && (len(later) == 0 || !passesTime) { // another limit would move results to other source offsets
+		return
 	}
+	s.TimerBytes = copiedTimerBytes
 	if shuffle.Has(later, "split") {
 		s.TimerBytes = splitTimerBytes
 	}

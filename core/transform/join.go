@@ -36,9 +36,9 @@ func (all steps) joinSpan() int64 {
 }
 
 // keepJoinTimes reports whether there is a join, and the stages after it are known to keep timestamps.
-func (all steps) keepJoinTimes() bool {
+func (all steps) keepJoinTimes(spec Spec) bool {
 	at := all.joinAt()
-	return at >= 0 && !slices.ContainsFunc(all[at+1:], func(s step) bool { return !s.keepsTimestamps() })
+	return at >= 0 && !slices.ContainsFunc(all[at+1:], func(s step) bool { return !s.keepsTimestamps() || s.StateName != "" && !spec.PassesTime })
 }
 
 // forInput returns the stages as the records of one input pass them. A join decodes values of any format, and writes JSON

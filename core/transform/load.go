@@ -45,7 +45,7 @@ type Spec struct {
 	Tail    bool
 	// Inputs are those of a derivation that has several. Topic is then the one to run on, except in a tail.
 	Inputs []metadata.Input
-	// PassesTime gives the stages their pipeline.Timing. It must not change while a state lasts.
+	// PassesTime is that of a metadata.Derivation. It gives the stages their pipeline.Timing.
 	PassesTime bool
 }
 
@@ -297,11 +297,11 @@ func (l *Loader) configureStages(ctx context.Context, spec Spec, all steps, stag
 				return err
 			}
 		case "aggregate":
-			configureAggregate(&stages[i], described[i+1:])
+			configureAggregate(&stages[i], described[i+1:], spec.PassesTime)
 		}
 		l.setInputCodecs(ctx, spec, all, i, &stages[i])
 		stages[i].Rekeys, stages[i].CheckRekey = all[i].followsTombstones(), l.checkTombstones(spec, all, i)
-		stages[i].ComparesKeys, stages[i].InSourceTime = shuffle.GetsSourceKeys(described, i), all[:i].keepJoinTimes()
+		stages[i].ComparesKeys, stages[i].InSourceTime = shuffle.GetsSourceKeys(described, i), all[:i].keepJoinTimes(spec)
 		if spec.PassesTime {
 			stages[i].Timing = all[i].timing(stages[i].Config)
 		}

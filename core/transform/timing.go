@@ -16,7 +16,7 @@ func (all steps) timeTraits(spec Spec) streamtime.Traits {
 	from, to := spec.part()
 	return streamtime.Traits{
 		SetsTimestamps: slices.ContainsFunc(all[from:to], func(s step) bool { return s.SetsTimestamps }),
-		Joins:          all.joinAt() >= 0, Forwards: spec.Tail && all.keepJoinTimes(),
+		Joins:          all.joinAt() >= 0, Forwards: spec.Tail && all.keepJoinTimes(spec),
 	}
 }
 

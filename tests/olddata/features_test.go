@@ -56,6 +56,9 @@ func checkFeatures(t *testing.T, c *client.Client, version int) {
 	if version >= 16 {
 		checkJoin(t, c)
 	}
+	if version >= 17 {
+		checkWindowOfWindows(t, c)
+	}
 }
 
 func succeed(t *testing.T, err error) {

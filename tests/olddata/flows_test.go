@@ -37,3 +37,15 @@ func checkJoin(t *testing.T, c *client.Client) {
 		t.Errorf("the counts of the join are %+v, want 4 matched records", j)
 	}
 }
+
+// checkWindowOfWindows closes the second window by the stream time of the first, which has no result for a later one.
+func checkWindowOfWindows(t *testing.T, c *client.Client) {
+	ctx, r := deadline(t), client.NewJSONRecord(nil, []byte(`{}`))
+	r.Timestamp = new(int64(105))
+	res, err := c.ProduceRecords(ctx, "beats", []client.JSONRecord{r})
+	succeed(t, err)
+	succeed(t, res.Err())
+	_, err = CaughtUp(ctx, c)
+	succeed(t, err)
+	expectValues(t, c, "beat-counts", `{"start":0,"end":100,"count":2}`)
+}

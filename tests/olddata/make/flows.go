@@ -63,3 +63,18 @@ func joinedStreams(ctx context.Context, c *client.Client) error {
 	return errors.Join(createTopic(ctx, c, "purchases", `{"id":1}`, `{"id":2}`), createTopic(ctx, c, "charges", `{"purchase":1}`),
 		createTopic(ctx, c, "paid"), errorOf(c.PutDerivation(ctx, "match", spec)))
 }
+
+// windowOfWindows stores a count per 10 ms with a grace period, and a count of those per 100 ms. Both have an open window.
+func windowOfWindows(ctx context.Context, c *client.Client) error {
+	spec := client.DerivationSpec{Topic: "beats", Output: "beat-counts", IdleTimeoutMS: client.IdleTimeoutOff, Stages: []client.Stage{
+		{Module: "aggregate", Config: json.RawMessage(`{"size":"10ms","grace":"5ms"}`)},
+		{Module: "aggregate", Config: json.RawMessage(`{"size":"100ms"}`)},
+	}}
+	err := errors.Join(createTopic(ctx, c, "beats"), createTopic(ctx, c, "beat-counts"), errorOf(c.PutDerivation(ctx, "count-beats", spec)))
+	for _, at := range []int64{1, 20} {
+		r := client.NewJSONRecord(nil, []byte(`{}`))
+		r.Timestamp = &at
+		err = errors.Join(err, errorOf(c.ProduceRecords(ctx, "beats", []client.JSONRecord{r})))
+	}
+	return err
+}

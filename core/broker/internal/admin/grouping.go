@@ -194,8 +194,13 @@ func (svc *Derivations) group(ctx context.Context, c *metadata.PutDerivation) er
 }
 
 // agreesOnFlow reports whether metadata.FlowVersion is agreed. It raises the version only for stages that need it, because
-// that rules out a downgrade.
+// that rules out a downgrade. For aggregate, it goes on to metadata.WindowsVersion if it can.
 func (svc *Derivations) agreesOnFlow(ctx context.Context, a analysis) (bool, error) {
+	if shuffle.Has(a.stages, "aggregate") {
+		if agreed, err := svc.Changes.AgreeUnlessHeld(ctx, metadata.WindowsVersion); agreed || err != nil {
+			return agreed, err
+		}
+	}
 	if a.needsFlow {
 		return svc.Changes.AgreeUnlessHeld(ctx, metadata.FlowVersion)
 	}
