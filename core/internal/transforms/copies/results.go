@@ -10,7 +10,7 @@ import (
 // setting cannot hide a copy.
 var understood = map[string][]string{
 	"compute": {"set", "remove", "value", "key", "headers", "timestamp", "max_ahead", "tombstones", "on_missing", "on_invalid"},
-	"join":    {"type", "within", "before", "after", "grace", "late", "late_topic", "max_matches", "on_missing", "on_invalid"},
+	"join":    {"type", "within", "before", "after", "grace", "max_lag", "late", "late_topic", "max_matches", "on_missing", "on_invalid"},
 	"aggregate": {
 		"by", "fields", "distinct", "first", "last", "top_records", "top_groups", "rank_by", "ties", "threshold", "threshold_of",
 		"size", "advance", "gap", "max_length", "sliding", "grace", "emit", "late", "late_topic", "on_invalid",
