@@ -1,1 +1,0 @@
-import{u as t,j as a}from"./index-CGgCZ8I_.js";import{N as r}from"./TopicInput-CKSNX8nw.js";function o(s){const{data:e}=t("/subjects",{refresh:!1});return a.jsx(r,{...s,spellCheck:!1,names:e??[]})}export{o as S};
