@@ -41,7 +41,7 @@ func checkJoin(t *testing.T, c *client.Client) {
 // checkWindowOfWindows closes the second window by the stream time of the first, which has no result for a later one.
 func checkWindowOfWindows(t *testing.T, c *client.Client) {
 	ctx, r := deadline(t), client.NewJSONRecord(nil, []byte(`{}`))
-	r.Timestamp = new(int64(105))
+	r.Timestamp = []byte("105")
 	res, err := c.ProduceRecords(ctx, "beats", []client.JSONRecord{r})
 	succeed(t, err)
 	succeed(t, res.Err())

@@ -71,9 +71,9 @@ func windowOfWindows(ctx context.Context, c *client.Client) error {
 		{Module: "aggregate", Config: json.RawMessage(`{"size":"100ms"}`)},
 	}}
 	err := errors.Join(createTopic(ctx, c, "beats"), createTopic(ctx, c, "beat-counts"), errorOf(c.PutDerivation(ctx, "count-beats", spec)))
-	for _, at := range []int64{1, 20} {
+	for _, at := range []string{"1", "20"} {
 		r := client.NewJSONRecord(nil, []byte(`{}`))
-		r.Timestamp = &at
+		r.Timestamp = json.RawMessage(at)
 		err = errors.Join(err, errorOf(c.ProduceRecords(ctx, "beats", []client.JSONRecord{r})))
 	}
 	return err
