@@ -33,11 +33,11 @@ func appendTime(b []byte, t int64) []byte { return binary.BigEndian.AppendUint64
 
 func timeOf(b []byte) int64 { return int64(binary.BigEndian.Uint64(b) ^ 1<<63) }
 
-func encodeValue(value []byte, expires int64) []byte {
+func appendValue(b, value []byte, expires int64) []byte {
 	if expires == never {
-		return append(append(make([]byte, 0, 1+len(value)), permanent), value...)
+		return append(append(b, permanent), value...)
 	}
-	return append(appendTime(append(make([]byte, 0, 1+timeBytes+len(value)), expiring), expires), value...)
+	return append(appendTime(append(b, expiring), expires), value...)
 }
 
 func decodeValue(stored []byte) (value []byte, expires int64) {

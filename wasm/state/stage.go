@@ -37,7 +37,9 @@ func (t *Table) Stage(name string) *Stage {
 
 // Begin starts a call for a record or a timer, and advances stream time to its timestamp.
 func (s *Stage) Begin(timestamp int64) {
-	s.begun, s.mark, s.written = s.clock, s.table.Mark(), 0
+	point, freed := s.table.undo.beginCall()
+	s.table.held -= freed
+	s.begun, s.mark, s.written = s.clock, point, 0
 	s.time, s.recordTime, s.readTime = max(s.time, timestamp), unknown, false
 }
 
@@ -95,7 +97,7 @@ func (s *Stage) live(stored []byte) bool {
 	return expires == never || expires > s.now()
 }
 
-// Get returns a value unless it has expired.
+// Get returns a value unless it has expired. The value is valid until the next Begin.
 func (s *Stage) Get(key []byte) (value []byte, found bool) {
 	stored := s.table.get(s.valueKey(key))
 	if stored == nil || !s.live(stored) {
@@ -111,13 +113,13 @@ func (s *Stage) Put(key, value []byte, ttl int64) {
 	if expires <= s.now() { // no ttl, or an overflow
 		expires = never
 	}
-	s.set(s.valueKey(key), encodeValue(value, expires))
+	s.set(s.valueKey(key), appendValue(s.table.undo.buffer(1+timeBytes+len(value)), value, expires))
 }
 
 // Delete removes a value, if there is one.
 func (s *Stage) Delete(key []byte) { s.set(s.valueKey(key), nil) }
 
-// First returns the first entry with from <= key < to. An empty to means no upper bound.
+// First returns the first entry with from <= key < to. An empty to means no upper bound. See Get for the value.
 func (s *Stage) First(from, to []byte) (key, value []byte, found bool) {
 	end := s.values + string(to)
 	if len(to) == 0 {

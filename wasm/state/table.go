@@ -37,11 +37,7 @@ type entry struct {
 	value  []byte // nil: absent
 	dirty  bool
 	stored bool // the base has a value
-}
-
-type change struct {
-	entry  *entry
-	before []byte
+	logged int  // the index of its latest change in the undo log, unless another entry is there
 }
 
 // Table is the state of all stages of a pipeline in one source partition. Not safe for concurrent use.
@@ -58,7 +54,7 @@ type Table struct {
 	dirty   []*entry
 	sorted  index // of dirty[:indexed]; only scans pay for the order
 	indexed int
-	undo    []change
+	undo    undoLog
 
 	values, timers readAhead
 
@@ -148,7 +144,7 @@ func (t *Table) set(key, value []byte) {
 		e.dirty, t.dirty = true, append(t.dirty, e)
 		t.changed += len(key) + len(e.value)
 	}
-	t.undo = append(t.undo, change{e, e.value})
+	t.undo.changes = append(t.undo.changes, change{e, e.value})
 	t.held += len(value)
 	t.replace(e, key, value)
 }
@@ -201,7 +197,7 @@ func (t *Table) first(ahead *readAhead, from, to string, accept func(value []byt
 }
 
 // Mark returns a point that Rollback can return to, until Commit.
-func (t *Table) Mark() int { return len(t.undo) }
+func (t *Table) Mark() int { return t.undo.mark() }
 
 // Rollback reverts the changes since a Mark. Stages must be opened again.
 func (t *Table) Rollback(mark int) {
@@ -210,22 +206,20 @@ func (t *Table) Rollback(mark int) {
 }
 
 func (t *Table) revert(mark int) {
-	for i := len(t.undo) - 1; i >= mark; i-- {
-		c := t.undo[i]
+	for i := len(t.undo.changes) - 1; i >= mark; i-- {
+		c := t.undo.changes[i]
 		t.held -= len(c.entry.value)
 		t.replace(c.entry, []byte(c.entry.key), c.before)
 	}
-	clear(t.undo[mark:])
-	t.undo = t.undo[:mark]
+	t.undo.truncate(mark)
 }
 
 // Commit makes the changes so far irreversible.
 func (t *Table) Commit() {
-	for _, c := range t.undo {
+	for _, c := range t.undo.changes {
 		t.held -= len(c.before)
 	}
-	clear(t.undo)
-	t.undo = t.undo[:0]
+	t.undo.truncate(0)
 }
 
 // Changes yields the stored keys that were changed since the last checkpoint, with nil for those that are deleted.
@@ -254,7 +248,7 @@ func (t *Table) Checkpointed() {
 		t.evict(0, func(e *entry) bool { return e.value == nil }) // the base answers for most absent keys from its filter
 		t.evict(t.limit/2, func(*entry) bool { return true })
 	}
-	t.dirty, t.changed, t.indexed, t.undo = nil, 0, 0, nil
+	t.dirty, t.changed, t.indexed, t.undo = nil, 0, 0, undoLog{}
 	t.sorted.clear()
 	t.values.reset()
 	t.timers.reset()

@@ -167,7 +167,7 @@ func TestTableMatchesModel(t *testing.T) {
 }
 
 func TestSweepFreesExpiredValues(t *testing.T) {
-	base := mapBase{"s\x00c": appendTime(nil, 10), "s\x00ka": encodeValue(nil, 10), "s\x00kb": encodeValue(nil, 11)}
+	base := mapBase{"s\x00c": appendTime(nil, 10), "s\x00ka": appendValue(nil, nil, 10), "s\x00kb": appendValue(nil, nil, 11)}
 	table := NewTable(base, Usage{Bytes: 37, Expiring: 2, Keys: 3})
 	table.Sweep(10, math.MaxInt)
 	if changes := maps.Collect(table.Changes()); len(changes) != 1 || table.Usage() != (Usage{Bytes: 24, Expiring: 1, Keys: 2}) {
