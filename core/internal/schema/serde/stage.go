@@ -27,6 +27,8 @@ type Stage struct {
 	Rows bool
 	// Stores is set if the module keeps the JSON for later outputs, whose conversion then has no original to check.
 	Stores bool
+	// ChecksJSON is set if the module writes only valid JSON in UTF-8.
+	ChecksJSON bool
 	// Upstream, if set, returns the schemas from which other steps of the flow make the stage's plain JSON. It must return
 	// the same slice while they do not change.
 	Upstream func(ctx context.Context, paths []schema.Path) ([]Origin, error)
