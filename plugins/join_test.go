@@ -262,3 +262,14 @@ func TestJoinReadsSingleRecords(t *testing.T) {
 	h.send(joined{side: 1, key: "zmatched", at: 1050})
 	h.expect()
 }
+
+func TestJoinRefusesMistakes(t *testing.T) {
+	for config, want := range map[string]string{
+		`{"type":"left"}`: "give the interval", `{"withn":"1s"}`: "is not known",
+		`{"within":"1s","grace":"2s","max_lag":"1s"}`: `must not be shorter than "grace"`,
+	} {
+		if _, err := start(t, "join", config); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", config, err)
+		}
+	}
+}

@@ -22,16 +22,18 @@ pub struct Interval {
 }
 
 impl Interval {
-    fn new(s: &mut Settings) -> Result<Self, String> {
+    /// Reads the last settings. An unknown one is reported first, because it may be a misspelled interval.
+    fn new(mut s: Settings) -> Result<Self, String> {
         let (within, before, after) = (s.duration("within")?, s.duration("before")?, s.duration("after")?);
+        let (grace, max_lag) = (s.duration("grace")?.unwrap_or(0), s.duration("max_lag")?);
+        s.finish()?;
         let reach = match (within, before.or(after)) {
             (Some(within), None) => [within; 2],
             (None, Some(_)) => [after.unwrap_or(0), before.unwrap_or(0)],
             _ => return Err(r#"give the interval as "within", or as "before" and "after""#.into()),
         };
-        let (grace, max_lag) = (s.duration("grace")?.unwrap_or(0), s.duration("max_lag")?);
         if max_lag.is_some_and(|lag| lag < grace) {
-            return Err(s.error("max_lag", r#"must not be shorter than "grace""#));
+            return Err(r#""max_lag" must not be shorter than "grace""#.into());
         }
         Ok(Interval { reach, grace, max_lag })
     }
@@ -75,7 +77,7 @@ impl Config {
         let mut s = Settings::new(config)?;
         let types =
             [("inner", [false, false]), ("left", [true, false]), ("right", [false, true]), ("full", [true, true])];
-        let (outer, interval) = (s.choice("type", &types)?, Interval::new(&mut s)?);
+        let outer = s.choice("type", &types)?;
         let max_matches = s.count("max_matches")?.unwrap_or(DEFAULT_MAX_MATCHES) as u64;
         if max_matches == 0 {
             return Err(s.error("max_matches", "must be at least 1"));
@@ -89,7 +91,7 @@ impl Config {
         let on_invalid = s.choice("on_invalid", &[("reject", OnInvalid::Reject), ("drop", OnInvalid::Drop)])?;
         let on_missing = OnInvalid::named(&mut s, "on_missing")?;
         let inputs = s.objects("inputs")?.into_iter().map(Input::new).collect::<Result<Vec<_>, _>>()?;
-        s.finish()?;
+        let interval = Interval::new(s)?;
         let inputs = inputs.try_into().map_err(|_| "join needs a derivation with two inputs")?;
         Ok(Config { inputs, outer, interval, max_matches, late, on_invalid, on_missing })
     }
