@@ -259,7 +259,7 @@ iceberg-bench: iceberg-tools ## benchmark the Iceberg sink against PyIceberg (op
 nexmark: nexmark-tools ## benchmark the Nexmark queries against Flink with Kafka (options in BENCHFLAGS); needs Cargo, Python, a JDK and Maven
 	$(GO) run ./benchmarks/nexmark -tools $(TOOLS) $(BENCHFLAGS)
 
-results: iceberg-tools ## measure this commit and write benchmarks/RESULTS.md and the README's figures; see benchmarks/README.md
+results: iceberg-tools nexmark-tools ## measure this commit and write benchmarks/RESULTS.md and the README's figures; see benchmarks/README.md
 	$(ICEBERG) $(GO) run ./benchmarks/results $(BENCHFLAGS)
 
 demo: ## the main job, start to end, on real input

@@ -33,6 +33,10 @@ var sections = []section{
 		trial: peersTrial, minutes: 12, diskGB: 25,
 	},
 	{
+		name: "nexmark", command: "go run ./benchmarks/nexmark",
+		trial: "-queries q0,q20 -events 20000 -warm 0", minutes: 45, diskGB: 10,
+	},
+	{
 		name: "workloads",
 		command: "go run ./benchmarks/peers -peers listener,kafka,nats -rounds 7 -limit 40s -v -warm-limit 60s " +
 			"-each 700ms -only batch-1k-4,batch-fsync-8-on-4,client-1k-1,client-100b-1,client-fsync-1k," +
