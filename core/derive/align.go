@@ -1,6 +1,7 @@
 package derive
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -15,11 +16,11 @@ import (
 // After each stretchBytes of its source, a task waits until the others with a backlog, there or upstream, have reached the time that
 // it had at its previous check. It does not wait for a task that stands still with a backlog, which may be waiting for this one.
 //
-// The head of a join also waits for anything else that holds the watermark by more than the join's interval, such as a quiet
-// partition.
+// The head of a join also waits for anything else that holds the watermark far back, such as a quiet partition.
 type alignment struct {
 	read  int       // bytes since the last check
 	goal  int64     // the task's event time at the last check
+	first int64     // the first goal that was known, or 0
 	since time.Time // when the current wait began
 	seen  map[laneID]sighting
 }
@@ -59,8 +60,7 @@ func (a *alignment) admits(ctx context.Context, t *task, until time.Time) (open 
 			break
 		}
 		if holder != "" && time.Since(a.since) > reportAfter {
-			cause = fmt.Sprintf("waiting for %s, which is behind in event time by more than the interval of the join; "+
-				"if it has no more records, the idle timeout ends the wait", holder)
+			cause = fmt.Sprintf("waiting for %s, which is far behind in event time; if it has no more records, the idle timeout ends the wait", holder)
 		}
 		if time.Now().After(until) || !delays.Wait(ctx.Done()) {
 			return false, cause
@@ -71,15 +71,26 @@ func (a *alignment) admits(ctx context.Context, t *task, until time.Time) (open 
 	if a.goal > time.Now().UnixMilli() { // the others would never get there
 		a.goal = streamtime.Unknown
 	}
+	a.first = cmp.Or(a.first, max(a.goal, 0))
 	return true, ""
+}
+
+// least returns how far back something may hold the watermark. The lead includes the idle timeout, and counts from the task's
+// beginning at the earliest, so that a quiet partition does not delay the pairs of live inputs.
+func (a *alignment) least(t *task) int64 {
+	by, timeout := t.pipeline.Partitioning(), idleTimeout(t.meta)
+	if timeout == streamtime.Forever {
+		timeout = legacyIdleTimeout
+	}
+	if lead := by.JoinSpan + timeout.Milliseconds(); by.Joins && !t.ManualTime && a.goal > a.first+lead {
+		return a.goal - lead
+	}
+	return streamtime.Unknown
 }
 
 // isAhead names a holder of the watermark unless the task only waits for others to work off their backlogs.
 func (a *alignment) isAhead(ctx context.Context, t *task) (ahead bool, holder string) {
-	least := int64(streamtime.Unknown) // that a holder may have
-	if by := t.pipeline.Partitioning(); by.Joins && !t.ManualTime && a.goal > 0 {
-		least = a.goal - by.JoinSpan
-	}
+	least := a.least(t)
 	for _, head := range t.meta.Declared().Heads() {
 		of, exists := t.ticker.graph.Upstream(head.ID)
 		if !exists {

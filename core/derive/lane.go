@@ -117,6 +117,7 @@ func (t *task) resumeLane(ctx context.Context) error {
 		return err
 	}
 	t.lane, t.ticker.unread = laneState{Lane: lane, lastRecord: time.Now()}, 0
+	t.gate.lookahead.reset()
 	return nil
 }
 

@@ -25,6 +25,12 @@ type lookahead struct {
 // minimum is the least timestamp of the records from the previous minimum on. One of them is before the offset end.
 type minimum struct{ at, end int64 }
 
+// reset must follow a change of the task's position other than by reading.
+func (l *lookahead) reset() {
+	l.reading.Store(false)
+	l.reader, l.beyond, l.minima = backlogReader{}, 0, nil
+}
+
 // admits returns false, after a bounded time, until the task has read ahead. next is the offset after its fetch.
 func (l *lookahead) admits(ctx context.Context, t *task, next int64, until time.Time) (open bool, err error) {
 	if next >= t.source.DurableEnd() || !l.applies(t) || l.reader.isDone(t) && !l.begin(ctx, t) {

@@ -18,10 +18,10 @@ var backlogPad = strings.Repeat("x", 4<<10)
 // backlogOf returns the records of a and their partners in b, with some fillers that have no join key after each partner.
 func backlogOf(pairs int64, fillers int) (as, bs []event) {
 	for n := range pairs {
-		as = append(as, event{0, 1 + n, "", fmt.Sprintf(`{"id":%d,"pad":%q}`, n, backlogPad)})
-		bs = append(bs, event{0, 1 + n, "", fmt.Sprintf(`{"ref":%d}`, n)})
+		as = append(as, event{0, 1000 * (1 + n), "", fmt.Sprintf(`{"id":%d,"pad":%q}`, n, backlogPad)})
+		bs = append(bs, event{0, 1000 * (1 + n), "", fmt.Sprintf(`{"ref":%d}`, n)})
 		for range fillers {
-			bs = append(bs, event{0, 1 + n, "", fmt.Sprintf(`{"pad":%q}`, backlogPad)})
+			bs = append(bs, event{0, 1000 * (1 + n), "", fmt.Sprintf(`{"pad":%q}`, backlogPad)})
 		}
 	}
 	return as, bs
@@ -127,8 +127,23 @@ func TestJoinWaitsForAnOldRecordInABacklog(t *testing.T) {
 	j.fillFromRaw(2)
 	j.send("raw", as[1:]...)
 	awaitEnd(t, j.c, "a", 0, pairs-1)
-	j.send("raw", event{1, as[0].at, "", as[0].value}, event{1, pairs, "", "{}"})
+	j.send("raw", event{1, as[0].at, "", as[0].value}, event{1, 1000 * pairs, "", "{}"})
 	awaitEnd(t, j.c, "a", 0, pairs+1)
+	j.send("b", bs...)
+	j.joinBacklog()
+	j.awaitCounts(client.JoinCounts{Matched: 2 * pairs})
+}
+
+// One partition of b is empty. The records cover more time than the interval, but less than the permitted lead.
+func TestQuietPartitionDoesNotDelayAJoin(t *testing.T) {
+	t.Parallel()
+	const pairs = 1000
+	j := newJoiner(t, harness.Options{}, 1, 2)
+	as, bs := backlogOf(pairs, 0)
+	for n := range as {
+		as[n].at, bs[n].at = 1_000_000+int64(n), 1_000_000+int64(n)
+	}
+	j.send("a", as...)
 	j.send("b", bs...)
 	j.joinBacklog()
 	j.awaitCounts(client.JoinCounts{Matched: 2 * pairs})
