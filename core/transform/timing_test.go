@@ -41,7 +41,7 @@ func TestTiming(t *testing.T) {
 func TestAJoinsWatermarkPassesUnique(t *testing.T) {
 	for plugin, want := range map[string]bool{"unique": true, "aggregate": false, "": false} {
 		stateful := &metadata.Stage{StateName: "id"}
-		if got := (steps{{Stage: stateful, plugin: joinPlugin}, {Stage: stateful, plugin: plugin}}).keepJoinTimes(); got != want {
+		if got := (steps{{Stage: stateful, plugin: joinPlugin}, {Stage: stateful, plugin: plugin}}).keepJoinTimes(Spec{PassesTime: true}); got != want {
 			t.Errorf("%q after a join: %v", plugin, got)
 		}
 	}
