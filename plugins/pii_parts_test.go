@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"github.com/wasmill/wasmill/core/record"
 )
 
@@ -91,10 +93,27 @@ func TestPIIDoesNotCorruptBinaryValues(t *testing.T) {
 	becomes(t, load(t, "pii", `{"on_binary":"mask"}`), "\x01ann@x.org", "\x01[email]")
 }
 
-func TestPIIMasksBase64(t *testing.T) {
-	field := func(data string) string {
-		return `{"raw":"` + base64.StdEncoding.EncodeToString([]byte(data)) + `","ok":true}`
+func base64Field(data string) string {
+	return `{"raw":"` + base64.StdEncoding.EncodeToString([]byte(data)) + `","ok":true}`
+}
+
+func TestPIIMasksPrintableAndDeepMessages(t *testing.T) {
+	nested := func(levels int, content string) string {
+		for range levels {
+			content = string(protowire.AppendString([]byte{0x12}, content))
+		}
+		return base64Field(content)
 	}
+	const tail = " has asked for a copy of her data" // 33 bytes
+	becomes(t, load(t, "pii", `{}`),
+		base64Field(`"*ann@x.org`+tail), base64Field(`"*[email]`+tail+"  "), // field 4, with 42 bytes
+		base64Field(`"1annabelle2@x.org`+tail), base64Field(`"1[email]`+tail+"         "), // the length looks like a digit
+		base64Field(`"!`+tail+"ann@x.org"), base64Field(`"!`+tail[:len(tail)-len("data")]+"[email]"), // a field, then 8 fixed bytes
+		nested(100, "ann@x.org"), nested(100, "[email]"))
+}
+
+func TestPIIMasksBase64(t *testing.T) {
+	field := base64Field
 	long := strings.Repeat("x", 120)
 	g := load(t, "pii", `{}`)
 	for _, indent := range []string{"", " ", "  "} { // Base64 depends on the position

@@ -1,6 +1,6 @@
 //! Searches Base64 strings, which is how bytes fields appear in JSON.
 
-use crate::binary::{may_be_binary, protobuf_fields, MAX_DEPTH};
+use crate::binary::{may_be_binary, protobuf_fields, Field};
 use crate::cursor::before;
 use crate::detect::Kind;
 use crate::names::is_key;
@@ -10,6 +10,9 @@ use wasmill::bytes::{find, only};
 
 /// Shorter strings cannot encode a significant match.
 const MIN_LENGTH: usize = 8;
+
+/// The Protobuf libraries for C++ and Java refuse deeper messages.
+const MAX_DEPTH: usize = 100;
 
 /// The Base64 of an @, or of a number with its separators, has one of these letters.
 const CLUES: [(u8, u8); 1] = [(b'A', b'Q')];
@@ -62,12 +65,28 @@ pub fn mask(text: &[u8], mask_text: &mut impl FnMut(&[u8]) -> Option<Masked>) ->
 }
 
 fn mask_bytes(data: &[u8], depth: usize, mask_text: &mut impl FnMut(&[u8]) -> Option<Masked>) -> Option<Masked> {
-    let Some(fields) = (depth < MAX_DEPTH && may_be_binary(data)).then(|| protobuf_fields(data)).flatten() else {
-        return (!is_binary(data)).then(|| mask_text(data))?;
-    };
+    let fields = (depth <= MAX_DEPTH).then(|| protobuf_fields(data)).flatten();
+    let message = fields.and_then(|fields| mask_fields(data, fields, depth, mask_text));
+    if is_binary(data) {
+        return message;
+    }
+    // Text that only looks like a message can have matches outside the fields.
+    mask_text(message.as_ref().map_or(data, |(masked, _)| masked)).or(message)
+}
+
+fn mask_fields(
+    data: &[u8],
+    fields: Vec<Field>,
+    depth: usize,
+    mask_text: &mut impl FnMut(&[u8]) -> Option<Masked>,
+) -> Option<Masked> {
     let (mut message, mut done, mut first) = (Vec::new(), 0, None);
     for field in fields {
-        if let Some((masked, kind)) = mask_bytes(&data[field.content.clone()], depth + 1, mask_text) {
+        if let Some((mut masked, kind)) = mask_bytes(&data[field.content.clone()], depth + 1, mask_text) {
+            // In text that only looks like a message, a new length would replace a character.
+            if masked.len() < field.content.len() && !may_be_binary(data) {
+                masked.resize(field.content.len(), b' ');
+            }
             message.extend_from_slice(&data[done..field.length_at]);
             push_varint(&mut message, masked.len());
             message.extend_from_slice(&masked);
