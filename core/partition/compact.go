@@ -105,3 +105,6 @@ func (m *maintainer) Compact(o Compaction) (log.Compacted, error) {
 	}
 	return done, nil
 }
+
+// CleanEnd is log.CleanEnd for a replica. It outlasts a change of the cleanup policy.
+func CleanEnd(p *Partition) int64 { return log.CleanEnd(p.log) }

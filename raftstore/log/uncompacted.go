@@ -19,6 +19,16 @@ func FirstUncompacted(l *Log) (Waiting, error) {
 	return l.reader.waitingFrom(segments[dirty:], from)
 }
 
+// CleanEnd returns the offset before which compaction may have removed superseded records. A purge does not raise it above the
+// log start offset.
+func CleanEnd(l *Log) (offset int64) {
+	st := l.segmentList.state.Load()
+	for _, s := range st.segments[:st.compacted()] {
+		offset = max(offset, s.compaction.clean)
+	}
+	return offset
+}
+
 // FirstRetained describes the first record at or after an offset, which must not be before the log start offset.
 func FirstRetained(l *Log, offset int64) (Waiting, error) {
 	return l.reader.waitingFrom(l.segmentList.state.Load().segments, offset)

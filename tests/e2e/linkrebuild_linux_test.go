@@ -89,13 +89,13 @@ func (e *linkEnd) table(name string) (map[string]string, error) {
 
 func TestLinkFailbackReusesCompactedPartitions(t *testing.T) {
 	t.Parallel()
-	for _, policy := range []string{"compact", "delete"} {
-		t.Run(policy, func(t *testing.T) { failBackCompacted(t, policy) })
+	for _, p := range [][2]string{{"compact", "compact"}, {"delete", "compact"}, {"delete", "delete"}} {
+		t.Run(p[0]+"_"+p[1], func(t *testing.T) { failBackCompacted(t, p[0], p[1]) })
 	}
 }
 
-// failBackCompacted gives the topic a cleanup policy between its compaction and the failback.
-func failBackCompacted(t *testing.T, policy string) {
+// failBackCompacted gives the topic and its copy cleanup policies between the compaction and the failback.
+func failBackCompacted(t *testing.T, policy, copyPolicy string) {
 	t.Parallel()
 	east, west := startLinkEnd(t, frequentMaintenance()), startLinkEnd(t, harness.Options{})
 	east.run("topic", "create", "users", "--partitions", "2", "--cleanup", "compact",
@@ -117,6 +117,7 @@ func failBackCompacted(t *testing.T, policy string) {
 	produce(t, east.c, "users", 1, "ann=stranded")
 	compactAway(1, "0 ann=common")
 	east.run("topic", "alter", "users", "--config", "cleanup.policy="+policy)
+	west.run("topic", "alter", "users", "--config", "cleanup.policy="+copyPolicy)
 	produce(t, west.c, "users", 0, "cy=west")
 	produce(t, west.c, "users", 1, "dee=west")
 

@@ -92,4 +92,6 @@ const (
 	OffsetConfirmedEnd
 	// OffsetConfirmedLogEnd is OffsetConfirmedEnd including open transactions. It needs metadata.TableVersion.
 	OffsetConfirmedLogEnd
+	// OffsetCleanEnd is partition.CleanEnd at the leader. It needs metadata.ServicesVersion.
+	OffsetCleanEnd
 )

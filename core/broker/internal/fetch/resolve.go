@@ -78,6 +78,8 @@ func ResolveHere(ctx context.Context, at *catalog.Place, spec OffsetSpec) (int64
 			return 0, err
 		}
 		return partition.Reader{Partition: p, Uncommitted: spec.At == OffsetConfirmedLogEnd}.End(), nil
+	case OffsetCleanEnd:
+		return partition.CleanEnd(p), nil
 	default:
 		return p.OffsetForTime(ctx, spec.Time)
 	}

@@ -92,11 +92,16 @@ func (l local) planFailback(ctx context.Context, t *metadata.Topic, s *link.Succ
 		return plan, errcode.New(errcode.InvalidRequest, "topic %s must be rebuilt, which would move its remote records to the local "+
 			"disks; set remote.log.copy.disable=false", t.Name)
 	}
+	cleanEnds, err := l.offsets(ctx, t, fetch.OffsetCleanEnd)
+	if err != nil {
+		return plan, err
+	}
 	plan.Step, plan.Starts = metadata.FailbackSaving, starts
 	for number, common := range plan.Common {
-		// A stranded record may have superseded a common one. The log does not show that: compaction rewrites the oldest
-		// segment first, so the stranded offsets can still look untouched.
-		superseded := s.MayHaveCompacted(config) && common < ends[number]
+		// A stranded record may have superseded a common one, even if the clean end is before it: compaction rewrites the
+		// oldest segment first.
+		compacted := s.MayHaveCompacted(config) || cleanEnds[number] > starts[number]
+		superseded := compacted && common < ends[number]
 		if !superseded && !missesTombstones {
 			continue
 		}
