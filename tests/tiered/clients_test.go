@@ -2,6 +2,7 @@ package tiered
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -102,6 +103,19 @@ func TestMissingObjectIsNoGap(t *testing.T) {
 
 	if next, err := b.read(0); next != step || !client.IsCode(err, errcode.CorruptMessage) || !strings.Contains(err.Error(), object) {
 		t.Errorf("reading ends at offset %d with %v, want offset %d and the name %s", next, err, step, object)
+	}
+	must(b.client.PutView(deadline(t), "masked", topic, []client.Stage{{Module: "pii"}}))(t)
+	for _, from := range []string{fmt.Sprint(step), timeAt(step + 1).Format(time.RFC3339Nano)} {
+		harness.Eventually(t, patience, func(ctx context.Context) error {
+			_, err := b.client.FetchPartition(ctx, client.PartitionFetch{Topic: "masked", Offset: from})
+			if !client.IsCode(err, errcode.CorruptMessage) {
+				return fmt.Errorf("a fetch from %s ends with %q", from, fmt.Sprint(err))
+			}
+			if strings.Contains(err.Error(), store.Dir) || strings.Contains(err.Error(), object) {
+				t.Errorf("the reader of a view learns where the records are: %v", err)
+			}
+			return nil
+		})
 	}
 	if r := harness.Run(t, nil, "backup", "create", t.TempDir(), "--server", b.URL); r.Code == 0 || !strings.Contains(r.Stderr, object) {
 		t.Errorf("a backup ends with exit code %d:\n%s", r.Code, r.Stderr)

@@ -102,11 +102,22 @@ func (c *cursor) scan(ctx context.Context, buf *[]byte, limit int) (f partition.
 		f, err = c.source().Read(ctx, (*buf)[:0], c.at, limit)
 	} else {
 		f, err = c.readThrough(ctx, (*buf)[:0], limit)
+		if len(c.asked.Stages) == 0 {
+			err = hideStorage(err, c.asked.Topic, c.asked.Partition)
+		}
 	}
 	if err == nil && f.Batches != nil {
 		*buf = f.Batches
 	}
 	return f, err
+}
+
+// hideStorage removes the names of the topic, its files and the tier store from an error for the reader of a view.
+func hideStorage(err error, view string, number int32) error {
+	if !errcode.Is(err, errcode.TierUnavailable) && !errcode.Is(err, errcode.CorruptMessage) {
+		return err
+	}
+	return errcode.From(err).Reword("the stored records of view %s/%d cannot be read; retry, or read its topic to see the cause", view, number)
 }
 
 // readThrough reads through a pipeline. Offsets stay the source's; Next is how far it scanned.

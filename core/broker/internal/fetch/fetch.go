@@ -153,7 +153,7 @@ func (f *localFetch) readBatches(ctx context.Context, c *cursor, limit int, out 
 		got, err = c.scan(ctx, f.pass.memory.buffer(), limit)
 	}
 	if got.Pending && got.Next == c.at && time.Since(f.began) > max(f.wait, maxLoadWait) {
-		err = errcode.New(errcode.TierUnavailable, "fetch %s: the tier store is too busy; retry", c.source().Name())
+		err = errcode.New(errcode.TierUnavailable, "fetch %s/%d: the tier store is too busy; retry", c.asked.Topic, c.asked.Partition)
 	}
 	f.pass.loading = f.pass.loading || got.Pending
 	if len(got.Batches) == 0 {

@@ -15,13 +15,16 @@ import (
 )
 
 // ResolveOffset implements broker.Broker.ResolveOffset.
-func (r *Reader) ResolveOffset(ctx context.Context, name string, number int32, spec OffsetSpec) (int64, error) {
-	t, _, err := r.Catalog.Source(name)
+func (r *Reader) ResolveOffset(ctx context.Context, name string, number int32, spec OffsetSpec) (_ int64, err error) {
+	t, view, err := r.Catalog.Source(name)
 	if r.Fresh.MayKnow(ctx, &err, name) {
-		t, _, err = r.Catalog.Source(name)
+		t, view, err = r.Catalog.Source(name)
 	}
 	if err != nil {
 		return 0, err
+	}
+	if view != nil {
+		defer func() { err = hideStorage(err, name, number) }()
 	}
 	at, err := t.Place(number)
 	if err != nil {
