@@ -49,10 +49,11 @@ func measureAndPublish(ctx context.Context, trial, update bool, only string) err
 	if err != nil {
 		return err
 	}
-	var chapters []chapter
 	if update && trial {
 		return errors.New("a trial cannot update the page; omit -trial or -update")
-	} else if update {
+	}
+	var chapters []chapter
+	if update {
 		if chapters, err = chaptersOf(chosen); err != nil {
 			return err
 		}

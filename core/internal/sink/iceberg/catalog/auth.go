@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"context"
 	"maps"
 	"net/http"
 	"strings"
@@ -37,13 +36,6 @@ func (t headerTransport) RoundTrip(request *http.Request) (*http.Response, error
 	return t.inner.RoundTrip(request)
 }
 
-func (c *Client) bearer(ctx context.Context) (string, error) {
-	if c.tokens == nil {
-		return c.Token, nil
-	}
-	return c.tokens.Token(ctx)
-}
-
 // reportStatus tells the token source whether the catalog has accepted a token.
 func (c *Client) reportStatus(token string, status int) {
 	const authenticationTimeout = 419
@@ -65,7 +57,10 @@ func (c *Client) authorize(request *http.Request, body []byte) (token string, er
 		}
 		return credentials.SessionToken, err
 	}
-	if token, err = c.bearer(request.Context()); token != "" {
+	if token = c.Token; c.tokens != nil {
+		token, err = c.tokens.Token(request.Context())
+	}
+	if token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
 	return token, err
