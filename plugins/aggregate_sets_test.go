@@ -105,25 +105,31 @@ var keyedPurchases = []purchase{
 	{group: "g", user: "1", amount: new(int64(2))}, {group: "g", user: strings.Repeat("x", 40)}, {group: "idle", user: "1"},
 }
 
-func TestAggregateContinuesDistinctValuesWithTheirOwnKeys(t *testing.T) {
+// restore loads one of the states in a file, which an earlier version of the plugin has written.
+func (p *partition) restore(file, name string) {
+	p.t.Helper()
 	var states map[string][]struct {
 		Key, Value []byte
 		Timer      int64
 	}
-	if text, err := os.ReadFile("testdata/aggregate-keyed.json"); err != nil || json.Unmarshal(text, &states) != nil {
-		t.Fatal("cannot read the state: ", err)
+	if text, err := os.ReadFile(file); err != nil || json.Unmarshal(text, &states) != nil {
+		p.t.Fatal("cannot read the state: ", err)
 	}
+	stage := p.state.Table.Stage(p.plugin)
+	for _, e := range states[name] {
+		if e.Timer != 0 {
+			stage.SetTimer(e.Key, e.Timer)
+		} else {
+			stage.Put(e.Key, e.Value, 0)
+		}
+	}
+}
+
+func TestAggregateContinuesDistinctValuesWithTheirOwnKeys(t *testing.T) {
 	for name, a := range countedAtOnce {
 		t.Run(name, func(t *testing.T) {
 			h := newAggregateRun(t)
-			stage := h.state.Table.Stage("aggregate")
-			for _, e := range states[name] {
-				if e.Timer != 0 {
-					stage.SetTimer(e.Key, e.Timer)
-				} else {
-					stage.Put(e.Key, e.Value, 0)
-				}
-			}
+			h.restore("testdata/aggregate-keyed.json", name)
 			h.accepted = append(h.accepted, keyedPurchases...)
 			h.use(a)
 			for i := range int64(400) {

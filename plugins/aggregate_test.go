@@ -61,11 +61,6 @@ func TestAggregateUpdates(t *testing.T) {
 			`{"last":["value"]}`, `5 a 1 > a {"count":1,"last":{"value":1}}`, `4 a 2 > a {"count":2,"last":{"value":1}}`,
 			`6 a "x" > a {"count":3,"last":{"value":"x"}}`, "7 a x > rejected 1",
 		},
-		"a sum that overflows in a merge is null": {
-			`{"gap":"10ms","fields":["n"]}`, `9 a {"n":1e20}`, `10 a {"n":1e20}`,
-			`99 b {} > a {"start":9,"end":20,"count":2,"fields":{"n":{"count":2,"sum":null,"min":100000000000000000000,` +
-				`"max":100000000000000000000,"avg":null}}}`,
-		},
 		"an episode survives another threshold": {
 			`{"sliding":"10ms","threshold":2}`, "1 a x", "2 a x", "3 a x" + window("a", -7, 3, 2), `{"sliding":"10ms","threshold":3}`,
 			"4 a x", "20 a x", "21 a x", "22 a x", `{}`, `23 b x > b {"count":1}` + window("a", 13, 23, 3),

@@ -1,7 +1,7 @@
 //! Numbers with 18 decimal places, so that sums of prices and of 64-bit integers are exact.
 
 const PLACES: i32 = 18;
-const ONE: u128 = 10u128.pow(PLACES as u32);
+pub const ONE: u128 = 10u128.pow(PLACES as u32);
 /// The inverse of 5^18 modulo 2^64. Multiplying by it divides a multiple of 5^18 exactly.
 const INVERSE: u64 = 0xc177_3b91_fac1_0669;
 
@@ -47,7 +47,11 @@ pub fn write(n: i128, to: &mut Vec<u8>) {
     if u128::from(exact) * ONE == n {
         return write_whole(exact, to);
     }
-    let (whole, fraction) = (n / ONE, (n % ONE) as u64);
+    write_parts(n / ONE, (n % ONE) as u64, to);
+}
+
+/// Writes a number that is not negative. `fraction` has its 18 places.
+pub fn write_parts(whole: u128, fraction: u64, to: &mut Vec<u8>) {
     match u64::try_from(whole) {
         Ok(whole) => write_whole(whole, to),
         Err(_) => to.extend_from_slice(whole.to_string().as_bytes()),

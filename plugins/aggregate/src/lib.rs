@@ -23,6 +23,7 @@ mod sliding;
 mod stamp;
 mod stats;
 mod step;
+mod sum;
 mod timer;
 mod top;
 mod totals;

@@ -1,7 +1,16 @@
 //! Encodes the terms of a ranking so that the best sorts first by its bytes. Numbers precede strings, and a missing
 //! total comes last.
 
+use crate::sum::Sum;
+
 pub const NUMBER_BYTES: usize = 17;
+pub const TOTAL_BYTES: usize = 8 + NUMBER_BYTES;
+
+pub fn total(n: Option<Sum>, ascending: bool, to: &mut Vec<u8>) {
+    let wraps = n.map(|n| n.wraps as u64 ^ 1 << 63).map(|unsigned| if ascending { unsigned } else { !unsigned });
+    to.extend_from_slice(&wraps.unwrap_or(u64::MAX).to_be_bytes());
+    number(n.map(|n| n.low), ascending, to);
+}
 
 pub fn number(n: Option<i128>, ascending: bool, to: &mut Vec<u8>) {
     let unsigned = n.unwrap_or(0) as u128 ^ 1 << 127;

@@ -94,6 +94,8 @@ fn open(series: Series, end: i64, layout: &Layout) -> bool {
 struct Progress {
     layout: Vec<u8>,
     begun: bool,
+    /// An earlier version of the plugin has begun, so the orders are of `order::number`, not of `order::total`.
+    narrow: bool,
     /// All groups have been compared.
     merged: bool,
     /// The next group, or the next candidate.
@@ -108,13 +110,23 @@ impl Progress {
     fn decode(stored: &[u8]) -> Self {
         let mut r = Reader(stored);
         let (layout, begun, merged) = (r.bytes().to_vec(), r.flag(), r.flag());
-        Progress { layout, begun, merged, cursor: r.bytes().to_vec(), best: r.bytes().to_vec(), taken: r.uint() }
+        let (cursor, best, taken) = (r.bytes().to_vec(), r.bytes().to_vec(), r.uint());
+        let narrow = if r.0.is_empty() { begun } else { r.flag() };
+        Progress { layout, begun, narrow, merged, cursor, best, taken }
     }
 
     fn store(&self, key: &[u8]) {
         let mut value = Vec::new();
         value.bytes(&self.layout).uint(self.begun.into()).uint(self.merged.into());
-        state::put(key, value.bytes(&self.cursor).bytes(&self.best).uint(self.taken));
+        state::put(key, value.bytes(&self.cursor).bytes(&self.best).uint(self.taken).uint(self.narrow.into()));
+    }
+
+    fn term_bytes(&self) -> usize {
+        if self.narrow {
+            order::NUMBER_BYTES
+        } else {
+            order::TOTAL_BYTES
+        }
     }
 
     /// Reports whether a group is among the best so far. Groups come in the order that breaks their ties.
@@ -241,9 +253,14 @@ impl Closing<'_> {
     }
 
     fn consider(&mut self, group: &[u8], totals: &Totals) {
-        let mut order = Vec::with_capacity(self.top.terms.len() * order::NUMBER_BYTES);
+        let mut order = Vec::with_capacity(self.top.terms.len() * order::TOTAL_BYTES);
         for term in &self.top.terms {
-            order::number(totals.measure(term.of), term.ascending, &mut order);
+            let total = totals.measure(term.of);
+            if self.progress.narrow {
+                order::number(total.filter(|n| n.wraps == 0).map(|n| n.low), term.ascending, &mut order);
+            } else {
+                order::total(total, term.ascending, &mut order);
+            }
         }
         if self.progress.offer(&order, self.top) {
             let mut result = Vec::new();
@@ -255,8 +272,8 @@ impl Closing<'_> {
 
     /// Emits or discards further candidates, and reports whether the step has sufficed.
     fn emit_best(&mut self, out: &mut Output) -> bool {
+        let width = self.top.terms.len() * self.progress.term_bytes();
         let (top, end, Progress { cursor, best, taken, .. }) = (self.top, self.end, &mut self.progress);
-        let width = top.terms.len() * order::NUMBER_BYTES;
         self.step.walk(&key_at(self.series, CANDIDATE, end), cursor, |key, rest, mut result| {
             let (order, group) = rest.split_at(width);
             *taken += 1;

@@ -1,21 +1,28 @@
 //! The sum, minimum, maximum and average of one numeric field.
 
 use crate::decimal;
+use crate::sum::Sum;
 use crate::wire::{Reader, Writer, FOREIGN};
 use json::members;
 use wasmill::bytes::{find, only, starts_with};
 
-/// The sum after an overflow in a merge. A merge runs in a timer, so it has no record to fail.
-const OVERFLOW: i128 = i128::MIN;
+/// Earlier versions of the plugin stored this sum, without `WIDE`, after an overflow in a merge.
+const LOST_SUM: i128 = i128::MIN;
+
+/// The flags of encoded totals. With `WIDE`, the `wraps` of the sum follow the maximum.
+const PARTIAL: u64 = 1;
+const WIDE: u64 = 2;
 
 #[derive(Clone, Copy, Default)]
 pub struct Stats {
     count: u64,
-    sum: i128,
+    sum: Sum,
     min: i128,
     max: i128,
     /// The field was added to the configuration after the first record was counted.
     partial: bool,
+    /// The totals include a `LOST_SUM`, so their sum and average are null.
+    lost: bool,
 }
 
 /// Visits the members of stored JSON.
@@ -48,13 +55,19 @@ impl<'a> Rendered<'a> {
 }
 
 impl Stats {
-    pub const PARTIAL: Self = Stats { count: 0, sum: 0, min: 0, max: 0, partial: true };
+    pub const PARTIAL: Self =
+        Stats { count: 0, sum: Sum { wraps: 0, low: 0 }, min: 0, max: 0, partial: true, lost: false };
 
     /// A failure also undoes what the record has added to other windows.
     pub fn add(&mut self, n: i128) {
-        let overflowed = self.sum == OVERFLOW;
-        self.merge(&Stats { count: 1, sum: n, min: n, max: n, partial: false });
-        assert!(overflowed || self.sum != OVERFLOW, "a sum is above 1.7e20");
+        let was_wide = self.is_wide() || self.lost;
+        self.merge(&Stats { count: 1, sum: n.into(), min: n, max: n, ..Stats::default() });
+        assert!(was_wide || !self.is_wide(), "a sum is above 1.7e20");
+    }
+
+    #[inline(always)]
+    fn is_wide(&self) -> bool {
+        self.sum.wraps != 0 || self.sum.low == LOST_SUM
     }
 
     #[inline(always)]
@@ -65,33 +78,41 @@ impl Stats {
         }
         (self.min, self.max) =
             if self.count == 0 { (other.min, other.max) } else { (self.min.min(other.min), self.max.max(other.max)) };
-        let valid = self.sum != OVERFLOW && other.sum != OVERFLOW;
-        self.sum = self.sum.checked_add(other.sum).filter(|_| valid).unwrap_or(OVERFLOW);
+        self.sum.add(other.sum);
+        self.lost |= other.lost;
         self.count += other.count;
     }
 
-    pub fn sum(&self) -> Option<i128> {
-        (self.count > 0 && self.sum != OVERFLOW).then_some(self.sum)
+    pub fn sum(&self) -> Option<Sum> {
+        (self.count > 0 && !self.lost).then_some(self.sum)
     }
 
-    pub fn min(&self) -> Option<i128> {
-        (self.count > 0).then_some(self.min)
+    pub fn min(&self) -> Option<Sum> {
+        (self.count > 0).then_some(self.min.into())
     }
 
-    pub fn max(&self) -> Option<i128> {
-        (self.count > 0).then_some(self.max)
+    pub fn max(&self) -> Option<Sum> {
+        (self.count > 0).then_some(self.max.into())
     }
 
-    pub fn avg(&self) -> Option<i128> {
-        self.sum().map(|sum| sum / i128::from(self.count))
+    pub fn avg(&self) -> Option<Sum> {
+        self.sum().map(|sum| sum.average(self.count).into())
     }
 
     pub fn encode(&self, to: &mut Vec<u8>) {
-        to.uint(self.count).uint(self.partial.into()).wide(self.sum).wide(self.min).wide(self.max);
+        let (low, wide) = if self.lost { (LOST_SUM, false) } else { (self.sum.low, self.is_wide()) };
+        let flags = u64::from(self.partial) * PARTIAL + u64::from(wide) * WIDE;
+        to.uint(self.count).uint(flags).wide(low).wide(self.min).wide(self.max);
+        if wide {
+            to.time(self.sum.wraps);
+        }
     }
 
     pub fn decode(r: &mut Reader) -> Self {
-        Stats { count: r.uint(), partial: r.flag(), sum: r.wide(), min: r.wide(), max: r.wide() }
+        let (count, flags, low, min, max) = (r.uint(), r.uint(), r.wide(), r.wide(), r.wide());
+        let wide = flags & WIDE != 0;
+        let sum = Sum { wraps: if wide { r.time() } else { 0 }, low };
+        Stats { count, sum, min, max, partial: flags & PARTIAL != 0, lost: !wide && low == LOST_SUM }
     }
 
     /// Reads what `render` wrote.
@@ -99,7 +120,7 @@ impl Stats {
         let mut s = Stats::default();
         each(stored, |name, value| match name {
             br#""count""# => s.count = decimal::whole(value),
-            br#""sum""# => s.sum = decimal::parse(value).unwrap_or(0),
+            br#""sum""# => s.sum = decimal::parse(value).unwrap_or(0).into(),
             br#""min""# => s.min = decimal::parse(value).unwrap_or(0),
             br#""max""# => s.max = decimal::parse(value).unwrap_or(0),
             br#""partial""# => s.partial = true,
@@ -112,7 +133,7 @@ impl Stats {
     pub fn parse_complete(text: &mut Rendered) -> Option<Self> {
         let mut s = Stats { count: decimal::whole(text.number(br#":{"count":"#)?), ..Stats::default() };
         if s.count > 0 {
-            s.sum = decimal::parse(text.number(br#","sum":"#)?)?;
+            s.sum = decimal::parse(text.number(br#","sum":"#)?)?.into();
             s.min = decimal::parse(text.number(br#","min":"#)?)?;
             s.max = decimal::parse(text.number(br#","max":"#)?)?;
             text.number(br#","avg":"#)?;
@@ -128,7 +149,7 @@ impl Stats {
             for (name, n) in names.into_iter().zip([self.sum(), self.min(), self.max(), self.avg()]) {
                 to.extend_from_slice(name);
                 match n {
-                    Some(n) => decimal::write(n, to),
+                    Some(n) => n.write(to),
                     None => to.extend_from_slice(b"null"),
                 }
             }

@@ -4,6 +4,7 @@ use crate::input::Input;
 use crate::layout::{Column, Layout, Measure};
 use crate::sets::{Set, Values};
 use crate::stats::{each, Rendered, Stats};
+use crate::sum::Sum;
 use crate::wire::{Reader, Writer, FOREIGN};
 use crate::{decimal, top};
 use std::rc::Rc;
@@ -158,14 +159,14 @@ impl Totals {
     }
 
     /// Returns a total as a decimal, unless no record has its field.
-    pub fn measure(&self, measure: Measure) -> Option<i128> {
+    pub fn measure(&self, measure: Measure) -> Option<Sum> {
         match measure {
-            Measure::Count => Some(decimal::from_whole(self.count)),
+            Measure::Count => Some(decimal::from_whole(self.count).into()),
             Measure::Sum(i) => self.stats[i].sum(),
             Measure::Min(i) => self.stats[i].min(),
             Measure::Max(i) => self.stats[i].max(),
             Measure::Avg(i) => self.stats[i].avg(),
-            Measure::Distinct(i) => Some(decimal::from_whole(self.distinct[i].count)),
+            Measure::Distinct(i) => Some(decimal::from_whole(self.distinct[i].count).into()),
         }
     }
 

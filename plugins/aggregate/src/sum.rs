@@ -1,0 +1,58 @@
+//! Sums that stay exact beyond the range of a decimal. Totals are merged in timers, which have no record to fail.
+
+use crate::decimal;
+
+/// The decimal `wraps` * 2^128 + `low`. The order of the fields makes the comparison numeric.
+#[derive(Clone, Copy, Default, PartialEq, PartialOrd)]
+pub struct Sum {
+    pub wraps: i64,
+    pub low: i128,
+}
+
+impl From<i128> for Sum {
+    fn from(low: i128) -> Self {
+        Sum { wraps: 0, low }
+    }
+}
+
+impl Sum {
+    #[inline(always)]
+    pub fn add(&mut self, other: Sum) {
+        let (low, wrapped) = self.low.overflowing_add(other.low);
+        self.wraps += other.wraps + i64::from(wrapped) * if other.low < 0 { -1 } else { 1 };
+        self.low = low;
+    }
+
+    /// `count` is the number of decimals in the sum.
+    pub fn average(self, count: u64) -> i128 {
+        if self.wraps == 0 {
+            return self.low / i128::from(count);
+        }
+        let (quotient, _) = self.divide(count);
+        quotient as i128 * i128::from(self.wraps.signum())
+    }
+
+    pub fn write(self, to: &mut Vec<u8>) {
+        if self.wraps == 0 {
+            return decimal::write(self.low, to);
+        }
+        if self.wraps < 0 {
+            to.push(b'-');
+        }
+        let (whole, fraction) = self.divide(decimal::ONE as u64);
+        decimal::write_parts(whole, fraction, to);
+    }
+
+    /// Returns the quotient and the remainder of the absolute value. The quotient must fit.
+    #[cold]
+    fn divide(self, divisor: u64) -> (u128, u64) {
+        let (mut high, mut low) = (self.wraps - i64::from(self.low < 0), self.low as u128);
+        if high < 0 {
+            (high, low) = (!high + i64::from(low == 0), low.wrapping_neg());
+        }
+        let divisor = u128::from(divisor);
+        let upper = (high as u128) << 64 | low >> 64;
+        let lower = (upper % divisor) << 64 | u128::from(low as u64);
+        (((upper / divisor) << 64) + lower / divisor, (lower % divisor) as u64)
+    }
+}
