@@ -3,6 +3,7 @@
 package plugins_test
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"math/rand/v2"
@@ -108,8 +109,74 @@ func TestPIIMasksPrintableAndDeepMessages(t *testing.T) {
 	becomes(t, load(t, "pii", `{}`),
 		base64Field(`"*ann@x.org`+tail), base64Field(`"*[email]`+tail+"  "), // field 4, with 42 bytes
 		base64Field(`"1annabelle2@x.org`+tail), base64Field(`"1[email]`+tail+"         "), // the length looks like a digit
-		base64Field(`"!`+tail+"ann@x.org"), base64Field(`"!`+tail[:len(tail)-len("data")]+"[email]"), // a field, then 8 fixed bytes
+		base64Field("2,\n*ann@x.org"+tail), base64Field("2,\n*[email]"+tail+"  "), // a message in field 6
+		base64Field(`" ann@mail.university-of-somewhere.edu`), base64Field(`" [email]`), // a field of 32 bytes, then a fixed32
+		base64Field("\x0b\x12\x0fann@example.org\x0c"), base64Field("\x0b\x12\x07[email]\x0c"), // a group
+		base64Field(`"*ann@x.org`+tail+"9(\n\"7\xfaO\xdf?"), base64Field(`"*[email]`+tail+"  9(\n\"7\xfaO\xdf?"), // a double
 		nested(100, "ann@x.org"), nested(100, "[email]"))
+}
+
+// TestPIIKeepsRandomMessagesValid nests strings whose tags and lengths are mostly printable.
+func TestPIIKeepsRandomMessagesValid(t *testing.T) {
+	g, rng := load(t, "pii", `{}`), rand.New(rand.NewPCG(1, 2))
+	type node struct {
+		number   protowire.Number
+		text     string
+		children []node
+	}
+	var generate func(depth int) (nodes []node, message []byte)
+	generate = func(depth int) (nodes []node, message []byte) {
+		for number := 1 + rng.Int32N(8); number < 16; number += 1 + rng.Int32N(24) {
+			n, content := node{number: protowire.Number(number)}, []byte(nil)
+			if depth > 0 && rng.IntN(2) == 0 {
+				n.children, content = generate(depth - 1)
+			} else {
+				n.text = "with " + strings.Repeat("a", 1+rng.IntN(30)) + "@example.org"
+				content = []byte(n.text)
+			}
+			nodes, message = append(nodes, n), protowire.AppendBytes(protowire.AppendTag(message, n.number, protowire.BytesType), content)
+		}
+		return nodes, message
+	}
+	var matches func(nodes []node, message []byte) bool
+	matches = func(nodes []node, message []byte) bool {
+		for _, n := range nodes {
+			rest, tagged := bytes.CutPrefix(message, protowire.AppendTag(nil, n.number, protowire.BytesType))
+			content, size := protowire.ConsumeBytes(rest)
+			if !tagged || size < 0 || n.text == "" && !matches(n.children, content) ||
+				n.text != "" && strings.TrimRight(string(content), " ") != "with [email]" {
+				return false
+			}
+			message = rest[size:]
+		}
+		return len(message) == 0
+	}
+	for range 5000 {
+		nodes, message := generate(3)
+		var masked struct{ Raw []byte }
+		got := g.Run(record.Record{Value: []byte(base64Field(string(message)))})
+		if len(got.Own) != 1 || json.Unmarshal(got.Own[0].Value, &masked) != nil || !matches(nodes, masked.Raw) {
+			t.Fatalf("%q became %q", message, masked.Raw)
+		}
+	}
+}
+
+func TestPIIMasksJSONInBase64(t *testing.T) {
+	twice := func(data string) string { return base64Field(base64Field(data)) }
+	inString := func(data string) string {
+		return base64Field(string(protowire.AppendString([]byte{0x12}, base64.StdEncoding.EncodeToString([]byte(data)))))
+	}
+	between := func(data, address string) string {
+		return `{"` + address + `":1,"in":` + base64Field(data) + `,"to":"` + address + `"}`
+	}
+	becomes(t, load(t, "pii", `{}`),
+		base64Field(`{"card":4111111111111111}`), base64Field(`{"card":"[card]"}`),
+		base64Field(`{"ann@x.org":1,"bob@x.org":2}`), base64Field(`{"[email]":1,"[email]#2":2}`),
+		base64Field("[\"ann@x.org\"]\n[4111111111111111]\n"), base64Field("[\"[email]\"]\n[\"[card]\"]\n"),
+		base64Field("[warn] ann@x.org"), base64Field("[warn] [email]"),
+		between(`["bob@x.org"]`, "ann@x.org"), between(`["[email]"]`, "[email]"),
+		twice("ann@x.org"), twice("[email]"), inString("ann@x.org"), inString("[email]"), twice(`{"n":7}`), "kept")
+	becomes(t, load(t, "pii", `{"replacement":"\""}`), base64Field(`["ann@x.org"]`), base64Field(`["\""]`))
 }
 
 func TestPIIMasksBase64(t *testing.T) {
@@ -125,7 +192,7 @@ func TestPIIMasksBase64(t *testing.T) {
 	}
 	becomes(t, g,
 		field(`{"to":"ann@x.org","n":7}`), field(`{"to":"[email]","n":7}`),
-		field("\x08\x07\x12\x0b\n\tann@x.org\x18\x2a"), field("\x08\x07\x12\x09\n\x07[email]\x18\x2a"),
+		field("\x08\x07\x12\x0b\n\tann@x.org\x18\x2a"), field("\x08\x07\x12\x0b\n\t[email]  \x18\x2a"),
 		field("\x12\x82\x01"+long+" ann@x.org"), field("\x12\x80\x01"+long+" [email]"),
 		`{"raw":"YW5uYUB4Lm9yZw\u003d\u003d","to":"bob@x.org"}`, `{"raw":"W2VtYWlsXQ==","to":"[email]"}`,
 		field("nothing personal"), "kept", field("see ::1 now"), "kept", field("\x89PNG\x00ann@x.org"), "kept",

@@ -5,7 +5,7 @@ use crate::cursor::byte;
 use std::ops::Range;
 
 /// How many levels of nested Protobuf messages are searched.
-pub const MAX_DEPTH: usize = 8;
+const MAX_DEPTH: usize = 8;
 
 /// The position of a length-delimited field in its Protobuf message.
 pub struct Field {
@@ -29,16 +29,22 @@ pub fn search_fields<T>(value: &[u8], depth: usize, find: &mut impl FnMut(&[u8])
     contents.find_map(|content| find(content).or_else(|| search_fields(content, depth + 1, find)))
 }
 
-/// The length-delimited fields of a value that is a well-formed Protobuf message.
-pub fn protobuf_fields(value: &[u8]) -> Option<Vec<Field>> {
+/// The length-delimited fields of a value that is a well-formed Protobuf message without groups.
+fn protobuf_fields(value: &[u8]) -> Option<Vec<Field>> {
+    fields_if(value, |tag| !matches!(tag & 7, 3 | 4))
+}
+
+/// The length-delimited fields of a well-formed Protobuf message and its groups, if all tags are accepted.
+pub fn fields_if(value: &[u8], mut accept: impl FnMut(u64) -> bool) -> Option<Vec<Field>> {
     let (mut fields, mut rest) = (Vec::new(), value);
     while !rest.is_empty() {
-        let wire_type = varint(&mut rest).filter(|&tag| tag >= 8)? & 7;
+        let wire_type = varint(&mut rest).filter(|&tag| tag >= 8 && accept(tag))? & 7;
         let length_at = value.len() - rest.len();
         let length = match wire_type {
             0 => varint(&mut rest).map(|_| 0)?,
             1 => 8,
             2 => usize::try_from(varint(&mut rest)?).ok()?,
+            3 | 4 => 0,
             5 => 4,
             _ => return None,
         };

@@ -1,6 +1,6 @@
 //! Searches Base64 strings, which is how bytes fields appear in JSON.
 
-use crate::binary::{may_be_binary, protobuf_fields, Field};
+use crate::binary::{fields_if, Field};
 use crate::cursor::before;
 use crate::detect::Kind;
 use crate::names::is_key;
@@ -19,6 +19,8 @@ const CLUES: [(u8, u8); 1] = [(b'A', b'Q')];
 
 /// Bytes without their personal data, and the kind of the first match.
 pub type Masked = (Vec<u8>, Kind);
+
+pub type MaskText<'a> = dyn FnMut(&[u8]) -> Option<Masked> + 'a;
 
 /// Whether a value may have a JSON string that `mask` would change.
 #[inline(always)]
@@ -49,7 +51,8 @@ fn is_searchable(value: &[u8], at: usize, end: usize) -> bool {
         return false;
     }
     // Some JSON libraries escape /, + and =.
-    text.contains(&b'\\') || decode(text).is_some_and(|data| !is_binary(&data) || protobuf_fields(&data).is_some())
+    text.contains(&b'\\')
+        || decode(text).is_some_and(|data| !is_binary(&data) || message_fields(&data, false).is_some())
 }
 
 fn decode(text: &[u8]) -> Option<Vec<u8>> {
@@ -59,34 +62,40 @@ fn decode(text: &[u8]) -> Option<Vec<u8>> {
 /// Masks the Base64 of a text or of a Protobuf message, and returns Base64. Other binary data is not searched: it could
 /// not be changed safely, and random bytes contain matches.
 #[inline(never)]
-pub fn mask(text: &[u8], mask_text: &mut impl FnMut(&[u8]) -> Option<Masked>) -> Option<Masked> {
-    let (masked, kind) = mask_bytes(&decode(text)?, 0, mask_text)?;
+pub fn mask(text: &[u8], mask_text: &mut MaskText) -> Option<Masked> {
+    let (masked, kind) = mask_bytes(&decode(text)?, 0, false, mask_text)?;
     Some((BASE64_STANDARD.encode(masked).into_bytes(), kind))
 }
 
-fn mask_bytes(data: &[u8], depth: usize, mask_text: &mut impl FnMut(&[u8]) -> Option<Masked>) -> Option<Masked> {
-    let fields = (depth <= MAX_DEPTH).then(|| protobuf_fields(data)).flatten();
-    let message = fields.and_then(|fields| mask_fields(data, fields, depth, mask_text));
-    if is_binary(data) {
+/// With `pad`, a masked text keeps its length if it can.
+fn mask_bytes(data: &[u8], depth: usize, pad: bool, mask_text: &mut MaskText) -> Option<Masked> {
+    let is_text = !is_binary(data);
+    let fields = (depth <= MAX_DEPTH).then(|| message_fields(data, is_text)).flatten();
+    // Data that can be both stays valid in either reading if no length changes.
+    let pad = pad || is_text && fields.is_some();
+    let message = fields.and_then(|fields| mask_fields(data, fields, depth, pad, mask_text));
+    if !is_text {
         return message;
     }
-    // Text that only looks like a message can have matches outside the fields.
-    mask_text(message.as_ref().map_or(data, |(masked, _)| masked)).or(message)
+    let text = message.as_ref().map_or(data, |(masked, _)| masked); // a text can have matches outside the fields
+    let Some((mut masked, kind)) = mask_text(text).or_else(|| mask(text, mask_text)) else { return message };
+    if pad && masked.len() < text.len() {
+        masked.resize(text.len(), b' ');
+    }
+    Some((masked, kind))
 }
 
-fn mask_fields(
-    data: &[u8],
-    fields: Vec<Field>,
-    depth: usize,
-    mask_text: &mut impl FnMut(&[u8]) -> Option<Masked>,
-) -> Option<Masked> {
+/// Many texts are well-formed messages. Few have only strings and integers, in the order in which serializers write them.
+fn message_fields(data: &[u8], is_text: bool) -> Option<Vec<Field>> {
+    // The bytes of a floating-point number often pass for Latin-1.
+    let (mut last, is_text) = (0, is_text && std::str::from_utf8(data).is_ok());
+    fields_if(data, |tag| !is_text || matches!(tag & 7, 0 | 2) && std::mem::replace(&mut last, tag) <= tag)
+}
+
+fn mask_fields(data: &[u8], fields: Vec<Field>, depth: usize, pad: bool, mask_text: &mut MaskText) -> Option<Masked> {
     let (mut message, mut done, mut first) = (Vec::new(), 0, None);
     for field in fields {
-        if let Some((mut masked, kind)) = mask_bytes(&data[field.content.clone()], depth + 1, mask_text) {
-            // In text that only looks like a message, a new length would replace a character.
-            if masked.len() < field.content.len() && !may_be_binary(data) {
-                masked.resize(field.content.len(), b' ');
-            }
+        if let Some((masked, kind)) = mask_bytes(&data[field.content.clone()], depth + 1, pad, mask_text) {
             message.extend_from_slice(&data[done..field.length_at]);
             push_varint(&mut message, masked.len());
             message.extend_from_slice(&masked);

@@ -6,6 +6,7 @@ use crate::names::{is_key, Names};
 use crate::{binary, encoded};
 use json::{leaves, quote, text, Fields, Invalid, MatchCounters};
 use std::borrow::Cow;
+use std::mem::take;
 use std::ops::Range;
 use wasmill::bytes::{find, only};
 
@@ -199,6 +200,9 @@ impl Masker {
             return None;
         }
         let (masked, kind) = encoded::mask(&text(&value[leaf.clone()]), &mut |plain| {
+            if let [b'{' | b'[', ..] = plain.trim_ascii_start() {
+                return self.document(plain);
+            }
             self.detector.find(plain, &value[..leaf.start], &mut self.found);
             let (kind, mut masked) = (significant(&self.found)?, Vec::new());
             replace(plain, &self.found, &self.replacements, &mut masked);
@@ -208,6 +212,15 @@ impl Masker {
         quote(&masked, &mut self.value);
         *done = leaf.end;
         Some(kind)
+    }
+
+    /// Masks JSON from a Base64 string of the value, as a value of its own.
+    #[inline(never)]
+    fn document(&mut self, json: &[u8]) -> Option<encoded::Masked> {
+        let outer = (take(&mut self.value), self.part.clone(), self.names.take(), self.has_encoded);
+        let masked = self.mask(json, None).map(|finding| (take(&mut self.value), finding.kind));
+        (self.value, self.part, self.names, self.has_encoded) = outer;
+        masked
     }
 
     /// Writes what precedes a leaf, and then its text without what was found.
