@@ -127,7 +127,8 @@ func TestPIIKeepsRandomMessagesValid(t *testing.T) {
 	var generate func(depth int) (nodes []node, message []byte)
 	generate = func(depth int) (nodes []node, message []byte) {
 		for number := 1 + rng.Int32N(8); number < 16; number += 1 + rng.Int32N(24) {
-			n, content := node{number: protowire.Number(number)}, []byte(nil)
+			n := node{number: protowire.Number(number)}
+			var content []byte
 			if depth > 0 && rng.IntN(2) == 0 {
 				n.children, content = generate(depth - 1)
 			} else {
@@ -159,6 +160,15 @@ func TestPIIKeepsRandomMessagesValid(t *testing.T) {
 			t.Fatalf("%q became %q", message, masked.Raw)
 		}
 	}
+}
+
+func TestPIIKeepsTheEntriesOfProtobufMaps(t *testing.T) {
+	entry := func(tag byte, key string) string {
+		return string(protowire.AppendString([]byte{tag}, string(protowire.AppendString([]byte{0x0a}, key))+"\x10\x01"))
+	}
+	becomes(t, load(t, "pii", `{}`),
+		base64Field(entry(0x12, "ann@x.org")+entry(0x12, "other")+entry(0x12, "bob@x.org")+entry(0x1a, "cy@x.org")),
+		base64Field(entry(0x12, "[email]")+entry(0x12, "other")+entry(0x12, "[email]#2")+entry(0x1a, "[email]")))
 }
 
 func TestPIIMasksJSONInBase64(t *testing.T) {

@@ -9,6 +9,7 @@ const MAX_DEPTH: usize = 8;
 
 /// The position of a length-delimited field in its Protobuf message.
 pub struct Field {
+    pub tag: u64,
     pub length_at: usize,
     pub content: Range<usize>,
 }
@@ -38,8 +39,8 @@ fn protobuf_fields(value: &[u8]) -> Option<Vec<Field>> {
 pub fn fields_if(value: &[u8], mut accept: impl FnMut(u64) -> bool) -> Option<Vec<Field>> {
     let (mut fields, mut rest) = (Vec::new(), value);
     while !rest.is_empty() {
-        let wire_type = varint(&mut rest).filter(|&tag| tag >= 8 && accept(tag))? & 7;
-        let length_at = value.len() - rest.len();
+        let tag = varint(&mut rest).filter(|&tag| tag >= 8 && accept(tag))?;
+        let (wire_type, length_at) = (tag & 7, value.len() - rest.len());
         let length = match wire_type {
             0 => varint(&mut rest).map(|_| 0)?,
             1 => 8,
@@ -51,7 +52,7 @@ pub fn fields_if(value: &[u8], mut accept: impl FnMut(u64) -> bool) -> Option<Ve
         let start = value.len() - rest.len();
         rest.split_off(..length)?;
         if wire_type == 2 {
-            fields.push(Field { length_at, content: start..start + length });
+            fields.push(Field { tag, length_at, content: start..start + length });
         }
     }
     Some(fields)

@@ -6,6 +6,8 @@ use crate::detect::Kind;
 use crate::names::is_key;
 use base64::prelude::{Engine, BASE64_STANDARD};
 use json::is_binary;
+use std::collections::BTreeMap;
+use std::ops::Range;
 use wasmill::bytes::{find, only};
 
 /// Shorter strings cannot encode a significant match.
@@ -13,6 +15,9 @@ const MIN_LENGTH: usize = 8;
 
 /// The Protobuf libraries for C++ and Java refuse deeper messages.
 const MAX_DEPTH: usize = 100;
+
+/// The tag of the string key in a map entry.
+const KEY_TAG: u8 = 0x0a;
 
 /// The Base64 of an @, or of a number with its separators, has one of these letters.
 const CLUES: [(u8, u8); 1] = [(b'A', b'Q')];
@@ -94,8 +99,11 @@ fn message_fields(data: &[u8], is_text: bool) -> Option<Vec<Field>> {
 
 fn mask_fields(data: &[u8], fields: Vec<Field>, depth: usize, pad: bool, mask_text: &mut MaskText) -> Option<Masked> {
     let (mut message, mut done, mut first) = (Vec::new(), 0, None);
+    let mut keys = MapKeys::default();
     for field in fields {
-        if let Some((masked, kind)) = mask_bytes(&data[field.content.clone()], depth + 1, pad, mask_text) {
+        let content = &data[field.content.clone()];
+        if let Some((masked, kind)) = mask_bytes(content, depth + 1, pad, mask_text) {
+            let masked = keys.distinguish(field.tag, content, &masked).unwrap_or(masked);
             message.extend_from_slice(&data[done..field.length_at]);
             push_varint(&mut message, masked.len());
             message.extend_from_slice(&masked);
@@ -105,6 +113,31 @@ fn mask_fields(data: &[u8], fields: Vec<Field>, depth: usize, pad: bool, mask_te
     let kind = first?;
     message.extend_from_slice(&data[done..]);
     Some((message, kind))
+}
+
+/// Counts the masked keys of a message's maps. Of the entries with equal keys, a decoder would keep only the last.
+#[derive(Default)]
+struct MapKeys(BTreeMap<(u64, Vec<u8>), usize>);
+
+impl MapKeys {
+    /// Numbers the key of what can be a map entry, if masking has made it equal to an earlier one.
+    fn distinguish(&mut self, tag: u64, original: &[u8], masked: &[u8]) -> Option<Vec<u8>> {
+        let at = key_of(masked).filter(|at| key_of(original).is_some_and(|old| original[old] != masked[at.clone()]))?;
+        let name = masked[at.clone()].trim_ascii_end();
+        let count = self.0.entry((tag, name.to_vec())).or_default();
+        *count += 1;
+        let mut key = (*count > 1).then(|| [name, b"#", count.to_string().as_bytes()].concat())?;
+        key.resize(key.len().max(at.len()), b' ');
+        let mut entry = vec![KEY_TAG];
+        push_varint(&mut entry, key.len());
+        Some([&entry, &key, &masked[at.end..]].concat())
+    }
+}
+
+/// Finds the key of a message that has only a string in field 1, and field 2.
+fn key_of(entry: &[u8]) -> Option<Range<usize>> {
+    let fields = fields_if(entry, |tag| tag == KEY_TAG.into() || tag >> 3 == 2)?;
+    fields.into_iter().next().filter(|_| entry[0] == KEY_TAG).map(|field| field.content)
 }
 
 fn push_varint(to: &mut Vec<u8>, mut n: usize) {
