@@ -121,6 +121,7 @@ func failBackCompacted(t *testing.T, policy, copyPolicy string) {
 	produce(t, west.c, "users", 0, "cy=west")
 	produce(t, west.c, "users", 1, "dee=west")
 
+	east.refuses("without keep_records", append(failback("old", west, "users"), "--keep-records")...)
 	east.run(failback("old", west, "users")...)
 	east.awaitFailback(1)
 	east.until(func() error {

@@ -3,11 +3,11 @@ package links
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/kafkagroups"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
@@ -110,7 +110,17 @@ func (f failbacks) save(ctx context.Context, t *metadata.Topic) (metadata.Failba
 	}
 	ends, err := f.finalEnds(ctx, t)
 	if err == nil && saved.Restoring != "" {
-		err = f.copyTopic(ctx, t.ID, saved, plan.Starts, ends)
+		w := &filler{Service: f.Service, topic: saved}
+		w.check = func(ctx context.Context, p *fetch.FetchedPartition) error {
+			if common := plan.Common[w.number]; w.end < common && common < ends[w.number] {
+				return f.checkUncompacted(ctx, p)
+			}
+			return nil
+		}
+		err = w.copyTopic(ctx, t.ID, plan.Starts, ends)
+		if errors.Is(err, errCompacted) {
+			return withoutReuse(t, w.number)
+		}
 	}
 	if err != nil {
 		return plan, err
@@ -128,11 +138,40 @@ func (f failbacks) save(ctx context.Context, t *metadata.Topic) (metadata.Failba
 	return plan, f.checkUsers(ctx, t, true)
 }
 
+var errCompacted = errors.New("the replica has been compacted")
+
+// checkUncompacted returns errCompacted if the replica that answered a fetch may have removed superseded records. Replicas
+// compact independently, and stay compacted when the cleanup policy changes, so only that replica can tell.
+func (f failbacks) checkUncompacted(ctx context.Context, p *fetch.FetchedPartition) error {
+	clean, err := f.Validator.Resolve(ctx, p.Topic, p.Partition, fetch.OffsetSpec{At: fetch.OffsetCleanEnd})
+	switch {
+	case err != nil:
+		return err
+	case p.Provisional || clean.LogEpoch != fetch.EpochOf(p):
+		return errcode.New(errcode.NotLeaderOrFollower, "the leader of %s/%d changed during the copy", p.Topic, p.Partition)
+	case clean.Offset > p.LogStartOffset:
+		return errCompacted
+	}
+	return nil
+}
+
+// withoutReuse returns the state of a topic's failback in which a partition is copied whole from the source.
+func withoutReuse(t *metadata.Topic, number int32) (metadata.Failback, error) {
+	plan := *t.Link.Failback
+	if t.Link.KeepsRecords {
+		return plan, refuseKeptRecords(t)
+	}
+	plan.Starts = slices.Clone(plan.Starts)
+	plan.Starts[number] = plan.Common[number]
+	return plan, nil
+}
+
 // refill may restore less than was planned, if a user has deleted the saved records. The link then copies the rest.
 func (f failbacks) refill(ctx context.Context, t *metadata.Topic) (metadata.Failback, error) {
 	plan := *t.Link.Failback
 	if t.Restoring != "" {
-		if err := f.copyTopic(ctx, plan.SavedIn, t, plan.Starts, plan.Common); err != nil {
+		w := &filler{Service: f.Service, topic: t}
+		if err := w.copyTopic(ctx, plan.SavedIn, plan.Starts, plan.Common); err != nil {
 			return plan, err
 		}
 	}
@@ -145,20 +184,4 @@ func (f failbacks) refill(ctx context.Context, t *metadata.Topic) (metadata.Fail
 	}
 	plan.Step, plan.Starts = "", nil
 	return plan, nil
-}
-
-func (f failbacks) copyTopic(ctx context.Context, from metadata.TopicID, into *metadata.Topic, starts, ends []int64) error {
-	ranges := make([]api.OffsetRange, len(starts))
-	for number := range ranges {
-		ranges[number] = api.OffsetRange{From: starts[number], To: ends[number]}
-	}
-	w := &filler{Service: f.Service, topic: into}
-	uploads := newUploads(f.Service, into)
-	_, err := w.run(ctx, ranges, func(to int64) error {
-		if err := uploads.await(ctx, w.bytes); err != nil {
-			return err
-		}
-		return w.copyLocal(ctx, from, to)
-	})
-	return err
 }

@@ -28,6 +28,8 @@ type filler struct {
 	topic   *metadata.Topic
 	records int64
 	bytes   int64
+	// check, if set, can refuse what copyLocal has read.
+	check func(context.Context, *fetch.FetchedPartition) error
 
 	number int32 // the current partition
 	end    int64 // of its log
@@ -99,6 +101,22 @@ func (f *filler) skip(ctx context.Context, to int64) error {
 	return f.append(ctx, gap)
 }
 
+// copyTopic copies a range of each partition of a local topic, no faster than the tier store takes the copy.
+func (f *filler) copyTopic(ctx context.Context, from metadata.TopicID, starts, ends []int64) error {
+	ranges := make([]api.OffsetRange, len(starts))
+	for number := range ranges {
+		ranges[number] = api.OffsetRange{From: starts[number], To: ends[number]}
+	}
+	uploads := newUploads(f.Service, f.topic)
+	_, err := f.run(ctx, ranges, func(to int64) error {
+		if err := uploads.await(ctx, f.bytes); err != nil {
+			return err
+		}
+		return f.copyLocal(ctx, from, to)
+	})
+	return err
+}
+
 // copyLocal appends the next whole batches of a local topic that end at or before an offset. It appends nothing if they
 // were deleted.
 func (f *filler) copyLocal(ctx context.Context, id metadata.TopicID, to int64) error {
@@ -123,6 +141,11 @@ func (f *filler) copyLocal(ctx context.Context, id metadata.TopicID, to int64) e
 		return p.Err
 	case p.NextOffset <= f.end:
 		return errcode.New(errcode.RequestTimedOut, "offset %d of %s/%d is not readable yet", f.end, from.Name, f.number)
+	}
+	if f.check != nil {
+		if err := f.check(ctx, p); err != nil {
+			return err
+		}
 	}
 	size, next := 0, min(p.NextOffset, to)
 	for b, err := range record.All(p.Batches) {
