@@ -169,6 +169,9 @@ func TestPIIKeepsTheEntriesOfProtobufMaps(t *testing.T) {
 	becomes(t, load(t, "pii", `{}`),
 		base64Field(entry(0x12, "ann@x.org")+entry(0x12, "other")+entry(0x12, "bob@x.org")+entry(0x1a, "cy@x.org")),
 		base64Field(entry(0x12, "[email]")+entry(0x12, "other")+entry(0x12, "[email]#2")+entry(0x1a, "[email]")))
+	becomes(t, load(t, "pii", `{}`),
+		base64Field(entry(0x12, "ann@x.org")+entry(0x12, "[email]")+entry(0x12, "[email]#2")),
+		base64Field(entry(0x12, "[email]#3")+entry(0x12, "[email]")+entry(0x12, "[email]#2")))
 }
 
 func TestPIIMasksJSONInBase64(t *testing.T) {

@@ -10,6 +10,7 @@ mod encoded;
 mod ip;
 mod label;
 mod mask;
+mod message;
 mod names;
 mod phone;
 mod position;
