@@ -46,7 +46,7 @@ const (
 	WindowsVersion = 17
 	// DeliveryVersion adds Connector.Skips, Connector.Promoted and further settings of connectors, such as the response rules of HTTP sinks.
 	DeliveryVersion = 18
-	// ServicesVersion adds further settings of links, sinks and sources, such as OAuth and HMAC schemes.
+	// ServicesVersion adds further settings of links, sinks and sources, such as OAuth and HMAC schemes, and PutDerivation.Restart.
 	ServicesVersion = 19
 )
 
@@ -65,7 +65,7 @@ var agreedSince = map[string]map[int]int{
 	"delete_pipeline":       {2: 2},
 	"put_view":              {2: 2, 3: 2, 4: 4, 5: 7, 6: 8, 7: 10, 8: 11, 9: 15},
 	"delete_view":           {2: 2},
-	"put_derivation":        {2: 2, 3: 2, 4: 2, 5: 3, 6: 4, 7: 7, 8: 8, 9: 10, 10: 11, 11: 15, 12: 16},
+	"put_derivation":        {2: 2, 3: 2, 4: 2, 5: 3, 6: 4, 7: 7, 8: 8, 9: 10, 10: 11, 11: 15, 12: 16, 13: 19},
 	"alter_derivation":      {1: 3, 2: 15, 3: 16},
 	"halt_derivation":       {1: 5},
 	"delete_derivation":     {2: 2},

@@ -104,6 +104,8 @@ type PutDerivation struct {
 	// Stateful lists the modules that keep state, as name@version: those of Stages, and those that the
 	// derivation uses now. Their stages get ids and state names.
 	Stateful []string `json:"stateful,omitempty"`
+	// Restart lists state names. A stage that would continue one of them keeps its id, but starts with empty state.
+	Restart []string `json:"restart,omitempty"`
 	// Grouping lets the command repartition the derivation.
 	Grouping *Grouping `json:"grouping,omitempty"`
 	// Inputs are as in Derivation.
@@ -243,7 +245,7 @@ func (c PutDerivation) kind() (string, int) {
 		since(9, c.IdleTimeoutMS != 0 || c.DefaultIdleTimeoutMS != 0 || len(c.Stateful) > 0 || pausesOrIdentifies(c.Stages)),
 		since(10, needsTableVersion(c.Stages)),
 		since(11, c.Grouping != nil || prunes(c.Stages) || slices.ContainsFunc(c.Stages, func(s Stage) bool { return s.KeepsKeys })),
-		since(12, len(c.Inputs) > 0))
+		since(12, len(c.Inputs) > 0), since(13, len(c.Restart) > 0))
 }
 func (c AlterDerivation) kind() (string, int) {
 	return "alter_derivation", max(since(2, c.Grouping != nil || c.Skip != nil), since(3, c.Skip != nil && c.Skip.Topic != ""))

@@ -57,27 +57,37 @@ func defaultStageID(module string, taken []Stage) string {
 	return id
 }
 
-// identify sets the ID and StateName of the stateful stages of d, and its removed stages. It returns the stages of old,
-// which is nil for a new derivation, in the same form: those that predate ids get the names that their state already has.
-func (c PutDerivation) identify(image *Image, old, d *Derivation) (current []Stage, err error) {
-	stateful := func(s Stage) bool { return slices.Contains(c.Stateful, ModuleRef(s.Module, s.Version)) }
-	stages := d.Stages
-	var m stageMatch
-	if old != nil {
-		current, m.removed = slices.Clone(old.Stages), slices.Clone(old.Removed)
-	}
-	for n := range current {
-		s := &current[n]
-		if s.ID == "" && stateful(*s) {
-			s.ID = defaultStageID(s.Module, current)
+func (c PutDerivation) keepsState(s Stage) bool {
+	return slices.Contains(c.Stateful, ModuleRef(s.Module, s.Version))
+}
+
+// Identified returns a copy of the stages that c replaces. Those that predate ids get the names that their state already has.
+func (c PutDerivation) Identified(old []Stage) []Stage {
+	stages := slices.Clone(old)
+	for n := range stages {
+		if s := &stages[n]; s.ID == "" && c.keepsState(*s) {
+			s.ID = defaultStageID(s.Module, stages)
 			s.StateName = s.ID
 		}
-		if s.StateName != "" {
-			m.current = append(m.current, s)
+	}
+	return stages
+}
+
+// identify sets the ID and StateName of the stateful stages of d, and its removed stages. It returns the stages of old,
+// which is nil for a new derivation, as Identified does.
+func (c PutDerivation) identify(image *Image, old, d *Derivation) (current []Stage, err error) {
+	stages := d.Stages
+	m := stageMatch{restart: c.Restart}
+	if old != nil {
+		current, m.removed = c.Identified(old.Stages), slices.Clone(old.Removed)
+	}
+	for n := range current {
+		if current[n].StateName != "" {
+			m.current = append(m.current, &current[n])
 		}
 	}
 	for n := range stages {
-		if stateful(stages[n]) {
+		if c.keepsState(stages[n]) {
 			m.proposed = append(m.proposed, &stages[n])
 		}
 	}
@@ -89,12 +99,12 @@ func (c PutDerivation) identify(image *Image, old, d *Derivation) (current []Sta
 			s.ID = defaultStageID(s.Module, slices.Concat(current, stages))
 		}
 	}
-	for _, s := range m.proposed {
+	for _, s := range slices.Concat(m.proposed, m.restarted) {
 		if s.StateName = s.ID; old != nil {
 			s.StateName = fmt.Sprintf("%s@%d", s.ID, Lineage{image}.stateVersion(old))
 		}
 	}
-	for _, s := range m.current {
+	for _, s := range slices.Concat(m.current, m.ended) {
 		m.removed = append(m.removed, RemovedStage{s.Module, s.ID, configDigest(s.Config), s.StateName})
 	}
 	if len(m.removed) > 0 {
@@ -123,6 +133,8 @@ type stageMatch struct {
 	current, proposed []*Stage
 	removed           []RemovedStage
 	returned          []*Stage // proposed stages that have taken the state of a removed one
+	restart           []string // as in PutDerivation
+	ended, restarted  []*Stage // the current and proposed stages that restart has separated
 }
 
 // inherit passes the state of current stages on to their successors. The stages that remain in proposed are new.
@@ -188,6 +200,9 @@ func (m *stageMatch) candidates(s *Stage, fits func(current, proposed *Stage) bo
 func (m *stageMatch) hand(from, to *Stage) {
 	if to.StateName = from.StateName; to.ID == "" {
 		to.ID = from.ID
+	}
+	if slices.Contains(m.restart, from.StateName) {
+		m.ended, m.restarted = append(m.ended, from), append(m.restarted, to)
 	}
 	m.current = slices.DeleteFunc(m.current, func(s *Stage) bool { return s == from })
 	m.proposed = slices.DeleteFunc(m.proposed, func(s *Stage) bool { return s == to })

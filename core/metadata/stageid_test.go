@@ -10,10 +10,14 @@ import (
 )
 
 // putStages reads stages of the form MODULE[:CONFIG[:ID]]. Version 2 of redact is the only module that keeps state. The
-// prefix "old" makes a command that predates stage ids.
+// prefix "old" makes a command that predates stage ids, and "restart" one that ends the state named redact.
 func putStages(text string) PutDerivation {
 	c := PutDerivation{Name: "d", Topic: "orders", Output: "clean", Retire: true}
 	text, old := strings.CutPrefix(text, "old ")
+	text, restart := strings.CutPrefix(text, "restart ")
+	if restart {
+		c.Restart = []string{"redact"}
+	}
 	if !old {
 		c.Stateful = []string{"redact@2"}
 	}
@@ -53,6 +57,9 @@ func TestStateFollowsTheStage(t *testing.T) {
 		{"before ids, by id", "old R:1 R:2 > R:3:redact#2 R:4:redact", "R#2=R#2 R=R"},
 		{"before ids, stateless version", "old R@1 R:1 > R:2", "R=R"},
 		{"before ids, removed", "old R:1 > old spare > R:1", "R=R@2"},
+		{"restart", "R:1 R:2 > restart R:3 R:2", "R=R@1 R#2=R#2"},
+		{"restart, before ids", "old R:1 > restart R:2", "R=R@1"},
+		{"restart undone", "R:1 > restart R:2 > R:1", "R#2=R"},
 		{"two new configs", "R:1 R:2 > R:3 R:4", "in order: redact, redact#2"},
 		{"one of two remains", "R:1 R:2 > R:3", "ambiguous"},
 		{"one becomes two", "R:1 > R:2 R:3", "ambiguous"},

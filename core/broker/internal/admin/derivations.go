@@ -114,7 +114,11 @@ func (svc *Derivations) DerivationCommand(
 	if start := spec.StartFrom; start != "" && start != metadata.StartEarliest && start != metadata.StartLatest {
 		command.StartFrom, command.Begin = "", start
 	}
-	return command, svc.agreeOnInputs(ctx, command)
+	if err := svc.agreeOnInputs(ctx, command); err != nil {
+		return command, err
+	}
+	err = svc.restartTotals(ctx, &command)
+	return command, err
 }
 
 // prepareInputs checks the topics of a derivation with several inputs, and makes the first its Topic.

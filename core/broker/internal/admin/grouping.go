@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/flow"
@@ -191,6 +192,49 @@ func (svc *Derivations) group(ctx context.Context, c *metadata.PutDerivation) er
 			"format version %d; upgrade all brokers and finalize the upgrade", c.Name, c.Topic, metadata.FlowVersion)
 	}
 	return nil
+}
+
+// restartTotals sets c.Restart. The rest of the command must be final.
+func (svc *Derivations) restartTotals(ctx context.Context, c *metadata.PutDerivation) error {
+	g := svc.Topics.groupings(svc.Transforms.Loader.Image())
+	old := g.Image.Derivation(c.Name)
+	if old == nil || !old.KeepsState(g.Image) {
+		return nil
+	}
+	names, atOnce := g.misreadTotals(ctx, old, *c)
+	if len(names) == 0 {
+		return nil
+	}
+	agreed, err := svc.Changes.AgreeUnlessHeld(ctx, metadata.ServicesVersion)
+	if agreed {
+		c.Restart = names
+	} else if err == nil && atOnce {
+		err = errcode.New(errcode.UnsupportedVersion, "derivation %s counts by key, and counting other groups needs format version %d; "+
+			"finalize the upgrade, or give the stage a new id", c.Name, metadata.ServicesVersion)
+	}
+	return err
+}
+
+// misreadTotals returns the state names for which a command would pair stages as in shuffle.Stage.MisreadsTotals. It finds none
+// if the command is invalid, or if old cannot be loaded: that version must remain replaceable.
+func (g groupings) misreadTotals(ctx context.Context, old *metadata.Derivation, c metadata.PutDerivation) (names []string, atOnce bool) {
+	_, r, applyErr := metadata.Apply(g.Image, metadata.Entry{At: time.Now(), Command: c})
+	if applyErr != nil {
+		return nil, false
+	}
+	before, beforeErr := g.Loader.ShuffleStages(ctx, g.Image, old.Stages)
+	after, afterErr := g.Loader.ShuffleStages(ctx, g.Image, r.Derivation.Stages)
+	if beforeErr != nil || afterErr != nil {
+		return nil, false
+	}
+	for i, was := range c.Identified(old.Stages) {
+		for n, s := range r.Derivation.Stages {
+			if may, now := before[i].MisreadsTotals(after[n]); may && was.StateName == s.StateName {
+				names, atOnce = append(names, s.StateName), atOnce || now
+			}
+		}
+	}
+	return names, atOnce
 }
 
 // agreesOnFlow reports whether metadata.FlowVersion is agreed. It raises the version only for stages that need it, because

@@ -27,10 +27,51 @@ func newGroupingSandbox(t *testing.T) sandbox { return groupingSandboxWith(t, br
 func groupingSandboxWith(t *testing.T, o broker.Options) sandbox {
 	s := newSandbox(t, brokertest.Start(t, o), "out")
 	brokertest.MakeTopic(t, s.Broker, "in", 2)
-	wasm, err := plugins.Module("unique")
-	s.check(err)
-	brokertest.Push(t, s.Broker, "unique", wasm)
+	s.pushPlugin(t, "unique")
 	return s
+}
+
+func (s sandbox) pushPlugin(t *testing.T, name string) {
+	wasm, err := plugins.Module(name)
+	s.check(err)
+	brokertest.Push(t, s.Broker, name, wasm)
+}
+
+func aggregateWith(config string) api.Stage {
+	return api.Stage{Module: "aggregate", Config: json.RawMessage(config)}
+}
+
+// The records have no key, and in the end no user, so they are in the same group under both settings.
+func TestCountsByKeyDoNotContinueInOtherGroups(t *testing.T) {
+	for _, tt := range []struct{ configs, want string }{
+		{`{} {"by":"value.user"}`, `{"count":1}`},
+		{`{} {"fields":["n"]} {"by":"value.user"}`, `{"count":1}`},
+		{`{} {"size":"1h"} {"size":"1h","by":"value.user"} {"by":"value.user"}`, `{"count":1}`},
+		{`{} {"by":"key","on_invalid":"drop"}`, `{"count":2}`},
+	} {
+		t.Run(tt.configs, func(t *testing.T) {
+			s := newSandbox(t, brokertest.Start(t, broker.Options{}), "in", "out")
+			s.pushPlugin(t, "aggregate")
+			for n, config := range strings.Fields(tt.configs) {
+				if s.derive("in", "out", aggregateWith(config)); n == 0 {
+					brokertest.Produce(t, s.Broker, "in", 0, "{}")
+					brokertest.ReadN(t, s.Broker, "out", 0, 1)
+				}
+			}
+			brokertest.Produce(t, s.Broker, "in", 0, "{}")
+			brokertest.WantValues(t, brokertest.ReadN(t, s.Broker, "out", 0, 2), `{"count":1}`, tt.want)
+		})
+	}
+}
+
+func TestAHeldClusterRefusesToContinueCountsInOtherGroups(t *testing.T) {
+	s := newSandbox(t, brokertest.Start(t, broker.Options{HoldFormatVersion: metadata.ServicesVersion - 1}), "in", "out")
+	s.pushPlugin(t, "aggregate")
+	s.derive("in", "out", aggregateWith(`{}`))
+	spec := api.DerivationSpec{Topic: "in", Output: "out", Stages: []api.Stage{aggregateWith(`{"by":"value.user"}`)}}
+	_, _, err := s.PutDerivation(t.Context(), "out", spec, nil)
+	brokertest.WantError(t, err, errcode.UnsupportedVersion)
+	s.derive("in", "out", aggregateWith(`{"size":"1h"}`))
 }
 
 func TestExistingDerivationKeepsItsGroupsUntilAReplay(t *testing.T) {
