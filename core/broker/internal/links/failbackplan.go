@@ -107,16 +107,16 @@ func (l local) planFailback(ctx context.Context, t *metadata.Topic, s *link.Succ
 			continue
 		}
 		if s.Link.KeepsRecords {
-			return plan, refuseKeptRecords(t)
+			return plan, refuseKeptRecords(t, "use")
 		}
 		plan.Starts[number] = max(starts[number], common)
 	}
 	return plan, cmp.Or(l.checkUsers(ctx, t, true), l.allowTopic(savedName(t)))
 }
 
-func refuseKeptRecords(t *metadata.Topic) error {
+func refuseKeptRecords(t *metadata.Topic, remedy string) error {
 	return errcode.New(errcode.InvalidRequest, "topic %s is compacted and must be copied again, so it cannot "+
-		"keep records that the source has deleted; use a link without keep_records", t.Name)
+		"keep records that the source has deleted; %s a link without keep_records", t.Name, remedy)
 }
 
 func (s *Service) offsets(ctx context.Context, t *metadata.Topic, at fetch.OffsetAt) ([]int64, error) {
