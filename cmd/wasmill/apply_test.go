@@ -259,6 +259,22 @@ func TestApplyDestroysDataOnlyWithConfirmation(t *testing.T) {
 	s.want(0, "", "consume in", "ann")
 }
 
+func TestApplyEndsTotalsOnlyWithConfirmation(t *testing.T) {
+	t.Parallel()
+	s := newSession(t, "off")
+	const line = "apply --no-trial -f -"
+	counts := func(config string) string {
+		return `topics: [{name: in}, {name: out}]
+derivations: [{name: counts, topic: in, output: out, stages: [{module: aggregate, config: ` + config + `}]}]`
+	}
+	s.want(0, counts("{by: key}"), line)
+	s.want(0, counts("{fields: [amount]}"), line)
+	s.want(2, counts("{by: value.user}"), line, "the state of its stage aggregate")
+	s.want(2, counts("{size: 1h}"), line, "the state of its stage aggregate")
+	s.want(0, counts("{size: 1h}"), line+" --allow-data-loss")
+	s.want(0, counts("{size: 2h}"), line)
+}
+
 func TestApplyAndExportRespectPermissions(t *testing.T) {
 	t.Parallel()
 	admin := newSession(t, "on")

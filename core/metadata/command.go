@@ -105,6 +105,7 @@ type PutDerivation struct {
 	// derivation uses now. Their stages get ids and state names.
 	Stateful []string `json:"stateful,omitempty"`
 	// Restart lists state names. A stage that would continue one of them keeps its id, but starts with empty state.
+	// Unlike the state of a removed stage, that state never returns.
 	Restart []string `json:"restart,omitempty"`
 	// Grouping lets the command repartition the derivation.
 	Grouping *Grouping `json:"grouping,omitempty"`

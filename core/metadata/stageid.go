@@ -104,7 +104,7 @@ func (c PutDerivation) identify(image *Image, old, d *Derivation) (current []Sta
 			s.StateName = fmt.Sprintf("%s@%d", s.ID, Lineage{image}.stateVersion(old))
 		}
 	}
-	for _, s := range slices.Concat(m.current, m.ended) {
+	for _, s := range m.current {
 		m.removed = append(m.removed, RemovedStage{s.Module, s.ID, configDigest(s.Config), s.StateName})
 	}
 	if len(m.removed) > 0 {
@@ -134,7 +134,7 @@ type stageMatch struct {
 	removed           []RemovedStage
 	returned          []*Stage // proposed stages that have taken the state of a removed one
 	restart           []string // as in PutDerivation
-	ended, restarted  []*Stage // the current and proposed stages that restart has separated
+	restarted         []*Stage // proposed stages that have taken only the id of a current one
 }
 
 // inherit passes the state of current stages on to their successors. The stages that remain in proposed are new.
@@ -202,7 +202,7 @@ func (m *stageMatch) hand(from, to *Stage) {
 		to.ID = from.ID
 	}
 	if slices.Contains(m.restart, from.StateName) {
-		m.ended, m.restarted = append(m.ended, from), append(m.restarted, to)
+		m.restarted = append(m.restarted, to)
 	}
 	m.current = slices.DeleteFunc(m.current, func(s *Stage) bool { return s == from })
 	m.proposed = slices.DeleteFunc(m.proposed, func(s *Stage) bool { return s == to })

@@ -59,7 +59,7 @@ func TestStateFollowsTheStage(t *testing.T) {
 		{"before ids, removed", "old R:1 > old spare > R:1", "R=R@2"},
 		{"restart", "R:1 R:2 > restart R:3 R:2", "R=R@1 R#2=R#2"},
 		{"restart, before ids", "old R:1 > restart R:2", "R=R@1"},
-		{"restart undone", "R:1 > restart R:2 > R:1", "R#2=R"},
+		{"restart undone", "R:1 > restart R:2 > R:1", "R=R@1"},
 		{"two new configs", "R:1 R:2 > R:3 R:4", "in order: redact, redact#2"},
 		{"one of two remains", "R:1 R:2 > R:3", "ambiguous"},
 		{"one becomes two", "R:1 > R:2 R:3", "ambiguous"},
