@@ -259,7 +259,7 @@ func TestApplyDestroysDataOnlyWithConfirmation(t *testing.T) {
 	s.want(0, "", "consume in", "ann")
 }
 
-func TestApplyEndsTotalsOnlyWithConfirmation(t *testing.T) {
+func TestApplyChangesTheGroupsOfAnAggregateWithoutConfirmation(t *testing.T) {
 	t.Parallel()
 	s := newSession(t, "off")
 	const line = "apply --no-trial -f -"
@@ -269,10 +269,9 @@ derivations: [{name: counts, topic: in, output: out, stages: [{module: aggregate
 	}
 	s.want(0, counts("{by: key}"), line)
 	s.want(0, counts("{fields: [amount]}"), line)
-	s.want(2, counts("{by: value.user}"), line, "the state of its stage aggregate")
-	s.want(2, counts("{size: 1h}"), line, "the state of its stage aggregate")
-	s.want(0, counts("{size: 1h}"), line+" --allow-data-loss")
-	s.want(0, counts("{size: 2h}"), line)
+	s.want(0, counts("{by: value.user}"), line)
+	s.want(0, counts("{by: key}"), line)
+	s.want(0, counts("{size: 1h}"), line)
 }
 
 func TestApplyAndExportRespectPermissions(t *testing.T) {

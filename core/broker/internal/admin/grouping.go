@@ -201,42 +201,41 @@ func (svc *Derivations) restartTotals(ctx context.Context, c *metadata.PutDeriva
 	if old == nil || !old.KeepsState(g.Image) {
 		return nil
 	}
-	names := g.endedTotals(ctx, old, *c)
+	names, atOnce := g.misreadTotals(ctx, old, *c)
 	if len(names) == 0 {
 		return nil
 	}
 	agreed, err := svc.Changes.AgreeUnlessHeld(ctx, metadata.ServicesVersion)
-	if err == nil && !agreed {
-		err = errcode.New(errcode.UnsupportedVersion, "derivation %s has totals by key, and a change to other groups or to windows needs "+
-			"format version %d; finalize the upgrade, or give the stage a new id", c.Name, metadata.ServicesVersion)
+	if agreed {
+		c.Restart = names
+	} else if err == nil && atOnce {
+		err = errcode.New(errcode.UnsupportedVersion, "derivation %s counts by key, and counting other groups needs format version %d; "+
+			"finalize the upgrade, or give the stage a new id", c.Name, metadata.ServicesVersion)
 	}
-	c.Restart = names
 	return err
 }
 
-// endedTotals returns the state names that a command would continue despite flow.EndsTotals. It finds none
+// misreadTotals returns the state names for which a command would pair stages as in shuffle.Stage.MisreadsTotals. It finds none
 // if the command is invalid, or if old cannot be loaded: that version must remain replaceable.
-func (g groupings) endedTotals(ctx context.Context, old *metadata.Derivation, c metadata.PutDerivation) (names []string) {
+func (g groupings) misreadTotals(ctx context.Context, old *metadata.Derivation, c metadata.PutDerivation) (names []string, atOnce bool) {
 	c.Retire = false // the proposal waits while too many versions are retired
 	_, r, applyErr := metadata.Apply(g.Image, metadata.Entry{At: time.Now(), Command: c})
 	if applyErr != nil {
-		return nil
+		return nil, false
 	}
-	described, loadErr := g.Loader.ShuffleStages(ctx, g.Image, old.Stages)
-	if loadErr != nil {
-		return nil
+	before, beforeErr := g.Loader.ShuffleStages(ctx, g.Image, old.Stages)
+	after, afterErr := g.Loader.ShuffleStages(ctx, g.Image, r.Derivation.Stages)
+	if beforeErr != nil || afterErr != nil {
+		return nil, false
 	}
 	for i, was := range c.Identified(old.Stages) {
-		if described[i].Plugin != "aggregate" {
-			continue
-		}
-		for _, s := range r.Derivation.Stages {
-			if s.StateName != "" && s.StateName == was.StateName && flow.EndsTotals(was.Config, s.Config) {
-				names = append(names, s.StateName)
+		for n, s := range r.Derivation.Stages {
+			if may, now := before[i].MisreadsTotals(after[n]); may && s.StateName != "" && s.StateName == was.StateName {
+				names, atOnce = append(names, s.StateName), atOnce || now
 			}
 		}
 	}
-	return names
+	return names, atOnce
 }
 
 // agreesOnFlow reports whether metadata.FlowVersion is agreed. It raises the version only for stages that need it, because

@@ -71,6 +71,7 @@ func TestAHeldClusterRefusesToContinueCountsInOtherGroups(t *testing.T) {
 	spec := api.DerivationSpec{Topic: "in", Output: "out", Stages: []api.Stage{aggregateWith(`{"by":"value.user"}`)}}
 	_, _, err := s.PutDerivation(t.Context(), "out", spec, nil)
 	brokertest.WantError(t, err, errcode.UnsupportedVersion)
+	s.derive("in", "out", aggregateWith(`{"size":"1h"}`))
 	spec.Stages[0].ID = "users"
 	s.derive("in", "out", spec.Stages...)
 }

@@ -159,7 +159,7 @@ func (f failbacks) checkUncompacted(ctx context.Context, p *fetch.FetchedPartiti
 func withoutReuse(t *metadata.Topic, number int32) (metadata.Failback, error) {
 	plan := *t.Link.Failback
 	if t.Link.KeepsRecords {
-		return plan, refuseKeptRecords(t, "cancel the failback with link promote --force, and use")
+		return plan, refuseKeptRecords(t)
 	}
 	plan.Starts = slices.Clone(plan.Starts)
 	plan.Starts[number] = plan.Common[number]

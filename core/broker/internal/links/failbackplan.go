@@ -92,31 +92,33 @@ func (l local) planFailback(ctx context.Context, t *metadata.Topic, s *link.Succ
 		return plan, errcode.New(errcode.InvalidRequest, "topic %s must be rebuilt, which would move its remote records to the local "+
 			"disks; set remote.log.copy.disable=false", t.Name)
 	}
-	cleanEnds, err := l.offsets(ctx, t, fetch.OffsetCleanEnd)
-	if err != nil {
-		return plan, err
+	// The save step checks each replica that it reads. This check refuses a link before the topic becomes read-only.
+	cleanEnds := starts
+	if s.Link.KeepsRecords {
+		if cleanEnds, err = l.offsets(ctx, t, fetch.OffsetCleanEnd); err != nil {
+			return plan, err
+		}
 	}
 	plan.Step, plan.Starts = metadata.FailbackSaving, starts
 	for number, common := range plan.Common {
 		// A stranded record may have superseded a common one, even if the clean end is before it: compaction rewrites the
-		// oldest segment first. The save step checks the clean end of each replica that it reads, so it is needed here only to
-		// refuse a link before the topic becomes read-only.
-		compacted := s.MayHaveCompacted(config) || s.Link.KeepsRecords && cleanEnds[number] > starts[number]
+		// oldest segment first.
+		compacted := s.MayHaveCompacted(config) || cleanEnds[number] > starts[number]
 		superseded := compacted && common < ends[number]
 		if !superseded && !missesTombstones {
 			continue
 		}
 		if s.Link.KeepsRecords {
-			return plan, refuseKeptRecords(t, "use")
+			return plan, refuseKeptRecords(t)
 		}
 		plan.Starts[number] = max(starts[number], common)
 	}
 	return plan, cmp.Or(l.checkUsers(ctx, t, true), l.allowTopic(savedName(t)))
 }
 
-func refuseKeptRecords(t *metadata.Topic, remedy string) error {
-	return errcode.New(errcode.InvalidRequest, "topic %s is compacted and must be copied again, so it cannot "+
-		"keep records that the source has deleted; %s a link without keep_records", t.Name, remedy)
+func refuseKeptRecords(t *metadata.Topic) error {
+	return errcode.New(errcode.InvalidRequest, "topic %s is compacted and must be copied again, so it cannot keep records that the "+
+		"source has deleted; use a link without keep_records (link promote --force cancels a failback that has begun)", t.Name)
 }
 
 func (s *Service) offsets(ctx context.Context, t *metadata.Topic, at fetch.OffsetAt) ([]int64, error) {

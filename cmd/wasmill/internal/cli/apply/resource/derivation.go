@@ -199,7 +199,6 @@ func (d *Derivation) compare(ctx context.Context, p *Planning, live *Derivation)
 func (stages Stages) withoutSuccessors(declared Stages) Stages {
 	left := slices.DeleteFunc(slices.Clone(stages), func(s Stage) bool { return s.ID == "" })
 	declared = slices.Clone(declared)
-	var restarted Stages
 	for _, inherits := range []func(old, next Stage) bool{
 		func(old, next Stage) bool { return next.ID == old.ID },
 		func(old, next Stage) bool { // the user can name a stage that has a default id
@@ -210,22 +209,13 @@ func (stages Stages) withoutSuccessors(declared Stages) Stages {
 	} {
 		left = slices.DeleteFunc(left, func(old Stage) bool {
 			at := slices.IndexFunc(declared, func(next Stage) bool { return next.Module == old.Module && inherits(old, next) })
-			if at < 0 {
-				return false
+			if at >= 0 {
+				declared = slices.Delete(declared, at, at+1)
 			}
-			if declared[at].endsTotals(old) {
-				restarted = append(restarted, old)
-			}
-			declared = slices.Delete(declared, at, at+1)
-			return true
+			return at >= 0
 		})
 	}
-	return append(left, restarted...)
-}
-
-func (s Stage) endsTotals(old Stage) bool {
-	isAggregate := s.Module == "aggregate" || s.code != nil && s.code.Builtin == "aggregate"
-	return isAggregate && flow.EndsTotals(old.Config, s.Config)
+	return left
 }
 
 // Put implements Resource.
