@@ -147,6 +147,8 @@ type usage struct {
 	bytes     int64 // keys and values, including the values that newer versions hide
 	conflicts int64 // entries in which a newer version hides a value
 	hidden    int64 // conflicts whose newest version is a tombstone
+
+	ofLengths bool // the copy has a uvarint in place of each value, which says for how many bytes it counts
 }
 
 // count adds an entry to u, or removes it if sign is -1.
@@ -157,8 +159,12 @@ func (u *usage) count(key []byte, e entry, sign int64) {
 	values := 0
 	for v := range e.versions() {
 		if v.value != nil {
+			length := uint64(len(v.value))
+			if u.ofLengths {
+				length, _ = binary.Uvarint(v.value)
+			}
 			values++
-			u.bytes += sign * int64(len(key)+len(v.value))
+			u.bytes += sign * (int64(len(key)) + int64(length))
 		}
 	}
 	u.entries += sign

@@ -39,8 +39,8 @@ type follower struct {
 	currentAt  time.Time
 	version    uint64
 	unpacker   record.Unpacker
-	onlyKeys   bool  // the copy is for an inspection, and has empty values
-	readBytes  int64 // of batches
+	// shorten is set if the copy is for an inspection. It returns what is stored in place of a row's value.
+	shorten func(value []byte) []byte
 
 	sweptAt   time.Time
 	purged    bool   // a log start offset has moved since the last sweep began
@@ -177,7 +177,6 @@ func (f *follower) take(ctx context.Context, number int32, got *Fetched, asked t
 		}
 	}
 	p.next = max(p.next, got.Next)
-	f.readBytes += int64(len(got.Batches))
 	start := p.reached.start
 	switch now := (bounds{start: max(start, got.LogStart), end: got.End, at: asked}); {
 	case p.next >= now.end:
@@ -242,8 +241,8 @@ func (f *follower) apply(ctx context.Context, number int32, batch record.Batch, 
 			return err
 		}
 		v.encoded = spelling
-		if f.onlyKeys {
-			v.value = v.value[:0]
+		if f.shorten != nil && v.value != nil {
+			v.value = f.shorten(v.value)
 		}
 		if err = f.rows.put(key, &v); err == nil && f.rows.size >= flushBytes {
 			err = f.rows.flush(context.WithoutCancel(ctx)) // a slow write must not cost the whole copy
@@ -274,7 +273,7 @@ func (f *follower) settle(ctx context.Context, topic *metadata.Topic) error {
 	if complete.IsZero() {
 		complete = f.began
 	}
-	if time.Since(complete) > retention && !f.onlyKeys { // an inspection that misses a tombstone only keeps more of them
+	if time.Since(complete) > retention && f.shorten == nil { // an inspection that misses a tombstone only keeps more of them
 		return fmt.Errorf("this broker's copy was behind for over %v and may have missed tombstones; "+
 			"if this recurs, raise the topic's delete.retention.ms", retention)
 	}

@@ -2,6 +2,7 @@ package lookup
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"slices"
 	"time"
@@ -37,12 +38,20 @@ func (m *Manager) inspect(ctx context.Context, topic *metadata.Topic) (inspectio
 	if found.ends, err = m.ends(ctx, topic, topic.Partitions > 1); err != nil {
 		return inspection{}, err
 	}
-	f := &follower{table: &table{Manager: m, name: topic.Name, id: topic.ID}, sweptAt: found.at, onlyKeys: true}
+	f := &follower{table: &table{Manager: m, name: topic.Name, id: topic.ID}, sweptAt: found.at}
 	if f.rows, err = m.newRows(ctx, rowCache{}); err != nil {
 		return inspection{}, err
 	}
 	defer f.rows.drop(errStopped)
 	wasTable := slices.Contains(metadata.History{Image: m.Image()}.FormerTables(), topic.ID)
+	var length []byte
+	f.rows.usage.ofLengths, f.shorten = true, func(value []byte) []byte {
+		if wasTable { // it is inspected even if its values have outgrown the limit
+			value = nil
+		}
+		length = binary.AppendUvarint(length[:0], uint64(len(value)))
+		return length
+	}
 	for movedAt := time.Now(); !reaches(f.offsets(), found.ends); {
 		before := f.remaining(found.ends)
 		err := f.round(ctx)
@@ -50,7 +59,7 @@ func (m *Manager) inspect(ctx context.Context, topic *metadata.Topic) (inspectio
 			err = *fault
 		}
 		switch {
-		case !wasTable && (f.readBytes > max(2*m.MaxBytes, 1<<30) || errors.As(err, new(overQuota))):
+		case !wasTable && errors.As(err, new(overQuota)):
 			return found, nil
 		case err != nil:
 			return inspection{}, err

@@ -3,8 +3,10 @@ package lookup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,4 +52,21 @@ func TestOnlyTombstonesThatHideRowsAreKept(t *testing.T) {
 			f.tb.Errorf("harmless tombstones are kept for %v, or a copy remains", age)
 		}
 	})
+}
+
+func TestAnInspectionEndsOnlyIfTheRowsExceedATable(t *testing.T) {
+	for keys, wantKept := range map[int]bool{1: true, 20: false} {
+		simulate(t, func(f *fixture) {
+			for i := range 20 {
+				f.put(0, fmt.Sprint(i%keys), strings.Repeat("x", 1<<20))
+			}
+			time.Sleep(time.Second)
+			f.put(1, "0", "")
+			found, err := f.manager.inspect(f.tb.Context(), f.manager.Image().Topic("t"))
+			f.must(err)
+			if kept := found.keeps(1, 0); kept != wantKept {
+				f.tb.Errorf("with %d keys, the tombstone is kept: %v", keys, kept)
+			}
+		})
+	}
 }
