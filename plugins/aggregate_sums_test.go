@@ -3,6 +3,7 @@
 package plugins_test
 
 import (
+	"cmp"
 	"fmt"
 	"math/big"
 	"math/rand/v2"
@@ -25,6 +26,34 @@ func totalsOf(numbers ...string) string {
 	avg := new(big.Rat).SetFrac(new(big.Int).Quo(scaled, big.NewInt(int64(len(all)))), big.NewInt(1e18))
 	return fmt.Sprintf(`"count":%d,"fields":{"n":{"count":%[1]d,"sum":%s,"min":%s,"max":%s,"avg":%s}}`,
 		len(all), text(sum), text(slices.MinFunc(all, (*big.Rat).Cmp)), text(slices.MaxFunc(all, (*big.Rat).Cmp)), text(avg))
+}
+
+// wholeNumber has 1 to most digits. Many of them are zeros or nines, which cause carries and padding.
+func wholeNumber(rng *rand.Rand, most int) string {
+	digits, common := make([]byte, 1+rng.IntN(most)), "09"[rng.IntN(2)]
+	for i := range digits {
+		if digits[i] = common; rng.IntN(3) == 0 {
+			digits[i] = '0' + byte(rng.IntN(10))
+		}
+	}
+	return cmp.Or(strings.TrimLeft(string(digits), "0"), "0")
+}
+
+func TestAggregateStoresTotalsOfEveryLength(t *testing.T) {
+	rng, p := rand.New(rand.NewPCG(3, 4)), newPartition(t, "aggregate")
+	p.configure(`{"fields":["n"]}`)
+	for group := range 400 {
+		var numbers []string
+		for range 12 {
+			n := wholeNumber(rng, 1+group%19)
+			if group%7 == 0 {
+				n = anyText(rng, n, "-"+n, n+".5", n+"e-3")
+			}
+			numbers = append(numbers, n)
+			value := fmt.Sprintf(anyText(rng, `{"n":%s}`, `{"n":%s,"more":12345678}`), n)
+			p.play(fmt.Sprintf("0 %d %s > %[1]d {%[3]s}", group, value, totalsOf(numbers...)))
+		}
+	}
 }
 
 const summedSessions = `{"gap":"10ms","fields":["n"]}`

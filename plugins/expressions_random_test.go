@@ -175,3 +175,26 @@ func TestRandomExpressions(t *testing.T) {
 		t.Errorf("only %d expressions are valid", accepted)
 	}
 }
+
+func TestRandomComparisonsWithANumber(t *testing.T) {
+	rng := rand.New(rand.NewPCG(9, 10))
+	for range 60 {
+		limit := wholeNumber(rng, 10)
+		t.Run(limit, func(t *testing.T) {
+			g := load(t, "filter", fmt.Sprintf(`{"keep":"value.n <= %s"}`, limit))
+			for _, other := range []string{`"1"`, "[]", "{}", "true", "null"} {
+				becomes(t, g, `{"n":`+other+`}`, "dropped")
+			}
+			for range 100 {
+				near := []byte(limit)
+				near[rng.IntN(len(near))] = '1' + byte(rng.IntN(9))
+				n := anyText(rng, "", "", "", "-") + anyText(rng, string(near), wholeNumber(rng, 10)) + anyText(rng, "", "", "", ".0", "e1")
+				want := "kept"
+				if rational(n).Cmp(rational(limit)) > 0 {
+					want = "dropped"
+				}
+				becomes(t, g, `{"n":`+n+`}`, want)
+			}
+		})
+	}
+}

@@ -1,14 +1,18 @@
 //! Numbers with 18 decimal places, so that sums of prices and of 64-bit integers are exact.
 
+use crate::digits;
+use std::ops::Range;
+
 const PLACES: i32 = 18;
 pub const ONE: u128 = 10u128.pow(PLACES as u32);
 /// The inverse of 5^18 modulo 2^64. Multiplying by it divides a multiple of 5^18 exactly.
 const INVERSE: u64 = 0xc177_3b91_fac1_0669;
 
 /// Reads a JSON number, rounded to 18 places. `None` if it is above 1.7e20.
+#[inline(never)]
 pub fn parse(number: &[u8]) -> Option<i128> {
     if number.len() <= 18 && number.iter().all(u8::is_ascii_digit) {
-        return Some(from_whole(whole(number)));
+        return Some(from_whole(digits::parse(number)));
     }
     let text = std::str::from_utf8(number).ok()?;
     let (digits, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
@@ -29,50 +33,91 @@ pub fn parse(number: &[u8]) -> Option<i128> {
     Some(if text.starts_with('-') { -n } else { n })
 }
 
-/// Reads digits.
-pub fn whole(digits: &[u8]) -> u64 {
-    digits.iter().fold(0, |n, digit| n * 10 + u64::from(digit - b'0'))
+/// Like `parse` for the number at a place in a text, but faster for up to eight digits.
+#[inline(always)]
+pub fn parse_in(text: &[u8], place: Range<usize>) -> Option<i128> {
+    match digits::at(text, place.start) {
+        Some((whole, length)) if length == place.len() => Some(from_whole(whole)),
+        _ => parse(&text[place]),
+    }
 }
 
+/// Multiplies in halves, because a guest needs a call for a product of 128 bits.
+#[inline(always)]
 pub fn from_whole(n: u64) -> i128 {
-    i128::from(n) * ONE as i128
+    let halves = |n: u64| (n >> 32, n & 0xffff_ffff);
+    let ((a, b), (c, d)) = (halves(n), halves(ONE as u64));
+    let middle = a * d + ((b * d) >> 32);
+    let high = a * c + (middle >> 32) + ((b * c + (middle & 0xffff_ffff)) >> 32);
+    i128::from(high) << 64 | i128::from(n.wrapping_mul(ONE as u64))
 }
 
+/// The inverse of `from_whole`. It spares whole numbers a slow division.
+#[inline(always)]
+pub fn to_whole(n: i128) -> Option<u64> {
+    let exact = ((n >> PLACES) as u64).wrapping_mul(INVERSE);
+    (from_whole(exact) == n).then_some(exact)
+}
+
+#[inline(always)]
 pub fn write(n: i128, to: &mut Vec<u8>) {
+    match to_whole(n) {
+        Some(whole) => digits::write(whole, to),
+        None => write_any(n, to),
+    }
+}
+
+#[inline(never)]
+fn write_any(n: i128, to: &mut Vec<u8>) {
     if n < 0 {
         to.push(b'-');
     }
     let n = n.unsigned_abs();
-    let exact = ((n >> PLACES) as u64).wrapping_mul(INVERSE); // spares whole numbers a slow division
-    if u128::from(exact) * ONE == n {
-        return write_whole(exact, to);
-    }
     write_parts(n / ONE, (n % ONE) as u64, to);
 }
 
 /// Writes a number that is not negative. `fraction` has its 18 places.
 pub fn write_parts(whole: u128, fraction: u64, to: &mut Vec<u8>) {
     match u64::try_from(whole) {
-        Ok(whole) => write_whole(whole, to),
+        Ok(whole) => digits::write(whole, to),
         Err(_) => to.extend_from_slice(whole.to_string().as_bytes()),
     }
     if fraction != 0 {
         let point = to.len();
-        write_whole(ONE as u64 + fraction, to); // the leading 1 keeps the zeros after it
+        digits::write(ONE as u64 + fraction, to); // the leading 1 keeps the zeros after it
         to[point] = b'.';
-        while to.last() == Some(&b'0') {
-            to.pop();
+        trim_zeros(to);
+    }
+}
+
+/// Writes a quotient with its first 18 places.
+#[inline(never)]
+pub fn write_quotient(dividend: u64, divisor: u32, to: &mut Vec<u8>) {
+    let divide = |n: u64| {
+        let quotient = n / u64::from(divisor);
+        (quotient, n - quotient * u64::from(divisor))
+    };
+    let (whole, rest) = divide(dividend);
+    digits::write(whole, to);
+    if rest != 0 {
+        let (first, rest) = divide(rest * 100);
+        let (second, rest) = divide(rest * digits::EIGHT);
+        let tens = (first * 103) >> 10;
+        to.extend_from_slice(&[b'.', b'0' + tens as u8, b'0' + (first - tens * 10) as u8]);
+        digits::write_eight(second, to);
+        digits::write_eight(divide(rest * digits::EIGHT).0, to);
+        trim_zeros(to);
+    }
+}
+
+/// The text must end with a fraction that is not zero.
+#[inline(always)]
+fn trim_zeros(to: &mut Vec<u8>) {
+    while let Some(&last) = to.last_chunk() {
+        let zeros = (u32::from_le_bytes(last) ^ 0x3030_3030).leading_zeros() as usize / 8;
+        to.truncate(to.len() - zeros);
+        if zeros < 4 {
+            return;
         }
     }
-}
-
-pub fn write_integer(n: i64, to: &mut Vec<u8>) {
-    if n < 0 {
-        to.push(b'-');
-    }
-    write_whole(n.unsigned_abs(), to);
-}
-
-pub fn write_whole(n: u64, to: &mut Vec<u8>) {
-    to.extend_from_slice(itoa::Buffer::new().format(n).as_bytes());
 }

@@ -10,7 +10,7 @@ use crate::sets::Values;
 use crate::stamp::Stamp;
 use crate::totals::Totals;
 use crate::wire::Writer;
-use crate::{closed, decimal, emit, keys, Outcome, CODE_REGROUPED, CODE_TOO_MANY_TIES};
+use crate::{closed, digits, emit, keys, Outcome, CODE_REGROUPED, CODE_TOO_MANY_TIES};
 use json::{respelled_value, Spelling};
 use std::rc::Rc;
 use wasmill::{state, Output};
@@ -68,9 +68,9 @@ impl Fixed {
         self.key.extend_from_slice(group);
         if let Some((start, end)) = bounds {
             self.key.push(b'@');
-            decimal::write_integer(start, &mut self.key);
+            digits::write_signed(start, &mut self.key);
             self.key.push(b'/');
-            decimal::write_integer(end, &mut self.key);
+            digits::write_signed(end, &mut self.key);
         }
     }
 

@@ -140,7 +140,8 @@ impl Parts {
         let (list, i) = match (usage, kind(text)) {
             (_, Kind::Null) => return Ok(()),
             (Use::Number(i), Kind::Number) => {
-                self.numbers.push((i, decimal::parse(text).ok_or_else(|| unusable(path, "is above 1.7e20"))?));
+                let number = decimal::parse_in(value, place).ok_or_else(|| unusable(path, "is above 1.7e20"))?;
+                self.numbers.push((i, number));
                 return Ok(());
             }
             (Use::Number(_), _) => return Err(unusable(path, "is not a number")),

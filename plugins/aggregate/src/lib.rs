@@ -6,6 +6,7 @@
 mod closed;
 mod config;
 mod decimal;
+mod digits;
 mod distinct;
 mod fixed;
 mod groups;
@@ -17,6 +18,7 @@ mod layout;
 mod order;
 mod queue;
 mod ranking;
+mod rendered;
 mod sessions;
 mod sets;
 mod sliding;

@@ -1,10 +1,10 @@
 //! The sum, minimum, maximum and average of one numeric field.
 
-use crate::decimal;
+use crate::rendered::Rendered;
 use crate::sum::Sum;
 use crate::wire::{Reader, Writer, FOREIGN};
+use crate::{decimal, digits};
 use json::members;
-use wasmill::bytes::{find, only, starts_with};
 
 /// Earlier versions of the plugin stored this sum, without `WIDE`, after an overflow in a merge.
 const LOST_SUM: i128 = i128::MIN;
@@ -30,35 +30,12 @@ pub fn each(object: &[u8], mut visit: impl FnMut(&[u8], &[u8])) {
     members(object, |m| visit(&object[m.key], &object[m.value])).expect(FOREIGN);
 }
 
-/// Holds the part of a stored result that has not been read.
-pub struct Rendered<'a>(pub &'a [u8]);
-
-impl<'a> Rendered<'a> {
-    #[inline(always)]
-    pub fn skip(&mut self, expected: &[u8]) -> Option<()> {
-        starts_with(self.0, expected).then(|| self.0 = &self.0[expected.len()..])
-    }
-
-    /// Reads the number that follows an expected text.
-    #[inline(always)]
-    pub fn number(&mut self, expected: &[u8]) -> Option<&'a [u8]> {
-        self.skip(expected)?;
-        Some(self.token())
-    }
-
-    #[inline(never)]
-    fn token(&mut self) -> &'a [u8] {
-        let (token, rest) = self.0.split_at(find(self.0, 0, [only(b','), only(b'}')]));
-        self.0 = rest;
-        token
-    }
-}
-
 impl Stats {
     pub const PARTIAL: Self =
         Stats { count: 0, sum: Sum { wraps: 0, low: 0 }, min: 0, max: 0, partial: true, lost: false };
 
     /// A failure also undoes what the record has added to other windows.
+    #[inline(always)]
     pub fn add(&mut self, n: i128) {
         let was_wide = self.is_wide() || self.lost;
         self.merge(&Stats { count: 1, sum: n.into(), min: n, max: n, ..Stats::default() });
@@ -119,7 +96,7 @@ impl Stats {
     pub fn parse(stored: &[u8]) -> Self {
         let mut s = Stats::default();
         each(stored, |name, value| match name {
-            br#""count""# => s.count = decimal::whole(value),
+            br#""count""# => s.count = digits::parse(value),
             br#""sum""# => s.sum = decimal::parse(value).unwrap_or(0).into(),
             br#""min""# => s.min = decimal::parse(value).unwrap_or(0),
             br#""max""# => s.max = decimal::parse(value).unwrap_or(0),
@@ -130,33 +107,49 @@ impl Stats {
     }
 
     /// Like `parse`, but faster. It starts after the field's name, and fails if the field is partial.
+    #[inline(always)]
     pub fn parse_complete(text: &mut Rendered) -> Option<Self> {
-        let mut s = Stats { count: decimal::whole(text.number(br#":{"count":"#)?), ..Stats::default() };
+        let mut s = Stats { count: text.whole(br#":{"count":"#)?, ..Stats::default() };
         if s.count > 0 {
-            s.sum = decimal::parse(text.number(br#","sum":"#)?)?.into();
-            s.min = decimal::parse(text.number(br#","min":"#)?)?;
-            s.max = decimal::parse(text.number(br#","max":"#)?)?;
-            text.number(br#","avg":"#)?;
+            s.sum = text.decimal(br#","sum":"#)?.into();
+            s.min = text.decimal(br#","min":"#)?;
+            s.max = text.decimal(br#","max":"#)?;
+            text.skip_number(br#","avg":"#)?;
         }
         text.skip(b"}").map(|()| s)
     }
 
     pub fn render(&self, to: &mut Vec<u8>) {
         to.extend_from_slice(br#"{"count":"#);
-        decimal::write_whole(self.count, to);
+        digits::write(self.count, to);
         if self.count > 0 {
-            let names = [br#","sum":"#, br#","min":"#, br#","max":"#, br#","avg":"#];
-            for (name, n) in names.into_iter().zip([self.sum(), self.min(), self.max(), self.avg()]) {
-                to.extend_from_slice(name);
-                match n {
-                    Some(n) => n.write(to),
-                    None => to.extend_from_slice(b"null"),
-                }
+            let whole = decimal::to_whole(self.sum.low).filter(|_| self.sum.wraps == 0 && !self.lost);
+            to.extend_from_slice(br#","sum":"#);
+            match whole {
+                Some(sum) => digits::write(sum, to),
+                None => write_or_null(self.sum(), to),
+            }
+            to.extend_from_slice(br#","min":"#);
+            decimal::write(self.min, to);
+            to.extend_from_slice(br#","max":"#);
+            decimal::write(self.max, to);
+            to.extend_from_slice(br#","avg":"#);
+            match (whole, u32::try_from(self.count)) {
+                (Some(sum), Ok(count)) => decimal::write_quotient(sum, count, to),
+                _ => write_or_null(self.avg(), to),
             }
         }
         if self.partial {
             to.extend_from_slice(br#","partial":true"#);
         }
         to.push(b'}');
+    }
+}
+
+#[inline(never)]
+fn write_or_null(n: Option<Sum>, to: &mut Vec<u8>) {
+    match n {
+        Some(n) => n.write(to),
+        None => to.extend_from_slice(b"null"),
     }
 }

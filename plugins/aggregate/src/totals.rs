@@ -2,11 +2,12 @@
 
 use crate::input::Input;
 use crate::layout::{Column, Layout, Measure};
+use crate::rendered::Rendered;
 use crate::sets::{Set, Values};
-use crate::stats::{each, Rendered, Stats};
+use crate::stats::{each, Stats};
 use crate::sum::Sum;
 use crate::wire::{Reader, Writer, FOREIGN};
-use crate::{decimal, top};
+use crate::{decimal, digits, top};
 use std::rc::Rc;
 use wasmill::bytes::equal;
 
@@ -199,7 +200,7 @@ impl Totals {
     fn parse(&mut self, stored: &[u8]) {
         self.clear();
         self.partial = !self.layout.is_plain();
-        if self.parse_own(Rendered(stored)).is_none() {
+        if self.parse_own(Rendered::new(stored)).is_none() {
             self.parse_any(stored);
         }
     }
@@ -207,13 +208,14 @@ impl Totals {
     /// Reads a result in one pass, if it has exactly the fields of the layout and none of them is partial.
     #[inline(always)]
     fn parse_own(&mut self, mut text: Rendered) -> Option<()> {
-        if text.number(br#"{"start":"#).is_some() {
-            text.number(br#","end":"#)?;
+        if text.skip_number(br#"{"start":"#).is_some() {
+            text.skip_number(br#","end":"#)?;
+            self.count = text.whole(br#","count":"#)?;
+        } else {
+            self.count = text.whole(br#"{"count":"#)?;
         }
-        text.0 = text.0.get(1..)?; // a brace or a comma
-        self.count = decimal::whole(text.number(br#""count":"#)?);
         for (i, (column, stats)) in self.layout.fields.iter().zip(&mut self.stats).enumerate() {
-            text.skip(if i == 0 { br#","fields":{"# } else { b"," })?;
+            if i == 0 { text.skip(br#","fields":{"#) } else { text.skip(b",") }?;
             text.skip(&column.name)?;
             *stats = Stats::parse_complete(&mut text)?;
         }
@@ -224,7 +226,7 @@ impl Totals {
     fn parse_any(&mut self, stored: &[u8]) {
         self.stats.fill(Stats::PARTIAL);
         each(stored, |name, value| match name {
-            br#""count""# => self.count = decimal::whole(value),
+            br#""count""# => self.count = digits::parse(value),
             br#""fields""# => each(value, |field, stats| {
                 if let Some(i) = self.layout.fields.iter().position(|column| column.name == field) {
                     self.stats[i] = Stats::parse(stats);
@@ -289,9 +291,9 @@ impl Totals {
         to.push(b'{');
         if let Some((start, end)) = window {
             to.extend_from_slice(br#""start":"#);
-            decimal::write_integer(start, to);
+            digits::write_signed(start, to);
             to.extend_from_slice(br#","end":"#);
-            decimal::write_integer(end, to);
+            digits::write_signed(end, to);
             to.push(b',');
         }
         let layout = &*self.layout;
@@ -304,10 +306,10 @@ impl Totals {
             to.push(b']');
         } else {
             to.extend_from_slice(br#""count":"#);
-            decimal::write_whole(self.count, to);
+            digits::write(self.count, to);
         }
         object(br#","fields":{"#, &layout.fields, &self.stats, Stats::render, to);
-        object(br#","distinct":{"#, &layout.distinct, &self.distinct, |s, to| decimal::write_whole(s.count, to), to);
+        object(br#","distinct":{"#, &layout.distinct, &self.distinct, |s, to| digits::write(s.count, to), to);
         object(br#","first":{"#, &layout.picks[..layout.firsts], &self.picks, Pick::render, to);
         object(br#","last":{"#, &layout.picks[layout.firsts..], &self.picks[layout.firsts..], Pick::render, to);
         if self.partial {
@@ -340,7 +342,11 @@ fn carry<T: Clone>(from: &[Column], old: &[T], to: &[Column], new: &mut [T]) -> 
 #[inline(always)]
 fn object<T>(opening: &[u8], columns: &[Column], totals: &[T], render: fn(&T, &mut Vec<u8>), to: &mut Vec<u8>) {
     for (i, (column, total)) in columns.iter().zip(totals).enumerate() {
-        to.extend_from_slice(if i == 0 { opening } else { b"," });
+        if i == 0 {
+            to.extend_from_slice(opening);
+        } else {
+            to.push(b',');
+        }
         to.extend_from_slice(&column.name);
         to.push(b':');
         render(total, to);

@@ -73,8 +73,33 @@ fn passes(seen: Seen, test: &Test) -> bool {
     match (test, seen) {
         (Test::In(list), _) if list.len() == 1 => equal(seen, &list[0]),
         (Test::StartsWith(start), Seen::Text(t)) => bytes::starts_with(t, start),
+        (Test::Compare(wanted, Literal::Number(n)), Seen::Json(v)) => is_in_order(v, wanted, n),
         _ => passes_any_test(seen, test),
     }
+}
+
+/// Compares a JSON value with a number.
+#[inline(never)]
+fn is_in_order(json: &[u8], wanted: &[Ordering], number: &[u8]) -> bool {
+    let order = match (short_digits(json), short_digits(number)) {
+        (Some(a), Some(b)) => json.len().cmp(&number.len()).then(a.cmp(&b)),
+        _ if kind(json) == Kind::Number => compare_numbers(json, number),
+        _ => return false,
+    };
+    wanted[0] == order || wanted[wanted.len() - 1] == order
+}
+
+/// If a JSON value is a positive number of at most eight digits, returns a key that orders those of the same length.
+#[inline(always)]
+fn short_digits(json: &[u8]) -> Option<u64> {
+    let key = match (json.first_chunk(), json.last_chunk(), json.len()) {
+        (Some(&first), Some(&last), ..=8) => {
+            u64::from(u32::from_be_bytes(first)) << 32 | u64::from(u32::from_be_bytes(last))
+        }
+        (.., n @ 1..=3) => u64::from(u32::from_be_bytes([json[0], json[n / 2], json[n - 1], b'0'])) << 32 | 0x3030_3030,
+        _ => return None,
+    };
+    (key & 0xf0f0_f0f0_f0f0_f0f0 == 0x3030_3030_3030_3030 && key >> 56 != b'0'.into()).then_some(key)
 }
 
 #[inline(never)]
