@@ -148,7 +148,8 @@ type usage struct {
 	conflicts int64 // entries in which a newer version hides a value
 	hidden    int64 // conflicts whose newest version is a tombstone
 
-	ofLengths bool // the copy has a uvarint in place of each value, which says for how many bytes it counts
+	onlyKeys bool  // the copy is for an inspection, and stores the length of each value in its place, as a uvarint
+	omitted  int64 // the sum of those lengths
 }
 
 // count adds an entry to u, or removes it if sign is -1.
@@ -159,12 +160,12 @@ func (u *usage) count(key []byte, e entry, sign int64) {
 	values := 0
 	for v := range e.versions() {
 		if v.value != nil {
-			length := uint64(len(v.value))
-			if u.ofLengths {
-				length, _ = binary.Uvarint(v.value)
-			}
 			values++
-			u.bytes += sign * (int64(len(key)) + int64(length))
+			u.bytes += sign * int64(len(key)+len(v.value))
+			if u.onlyKeys {
+				length, _ := binary.Uvarint(v.value)
+				u.omitted += sign * int64(length)
+			}
 		}
 	}
 	u.entries += sign

@@ -3,6 +3,7 @@ package lookup
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -39,8 +40,7 @@ type follower struct {
 	currentAt  time.Time
 	version    uint64
 	unpacker   record.Unpacker
-	// shorten is set if the copy is for an inspection. It returns what is stored in place of a row's value.
-	shorten func(value []byte) []byte
+	length     []byte // a buffer
 
 	sweptAt   time.Time
 	purged    bool   // a log start offset has moved since the last sweep began
@@ -241,8 +241,9 @@ func (f *follower) apply(ctx context.Context, number int32, batch record.Batch, 
 			return err
 		}
 		v.encoded = spelling
-		if f.shorten != nil && v.value != nil {
-			v.value = f.shorten(v.value)
+		if f.rows.usage.onlyKeys && v.value != nil {
+			f.length = binary.AppendUvarint(f.length[:0], uint64(len(v.value)))
+			v.value = f.length
 		}
 		if err = f.rows.put(key, &v); err == nil && f.rows.size >= flushBytes {
 			err = f.rows.flush(context.WithoutCancel(ctx)) // a slow write must not cost the whole copy
@@ -273,7 +274,7 @@ func (f *follower) settle(ctx context.Context, topic *metadata.Topic) error {
 	if complete.IsZero() {
 		complete = f.began
 	}
-	if time.Since(complete) > retention && f.shorten == nil { // an inspection that misses a tombstone only keeps more of them
+	if time.Since(complete) > retention && !f.rows.usage.onlyKeys { // an inspection that misses a tombstone only keeps more of them
 		return fmt.Errorf("this broker's copy was behind for over %v and may have missed tombstones; "+
 			"if this recurs, raise the topic's delete.retention.ms", retention)
 	}

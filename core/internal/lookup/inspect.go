@@ -2,7 +2,6 @@ package lookup
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"slices"
 	"time"
@@ -29,9 +28,9 @@ func (i inspection) keeps(partition int32, offset int64) bool {
 	return found
 }
 
-// inspect loads the keys of a topic into a copy of its own. It finds nothing in a topic that has never been a table and is too
-// large to become one.
-func (m *Manager) inspect(ctx context.Context, topic *metadata.Topic) (inspection, error) {
+// inspect loads the keys of a topic into a copy of its own. It finds nothing in a topic that has never been a table, if its
+// rows exceed maxBytes or its keys alone exceed a table.
+func (m *Manager) inspect(ctx context.Context, topic *metadata.Topic, maxBytes int64) (inspection, error) {
 	found := inspection{at: time.Now(), hiding: make([][]int64, topic.Partitions)}
 	var err error
 	// An open transaction hides the rows after it, which matter to the tombstones of other partitions.
@@ -43,15 +42,8 @@ func (m *Manager) inspect(ctx context.Context, topic *metadata.Topic) (inspectio
 		return inspection{}, err
 	}
 	defer f.rows.drop(errStopped)
+	f.rows.usage.onlyKeys = true
 	wasTable := slices.Contains(metadata.History{Image: m.Image()}.FormerTables(), topic.ID)
-	var length []byte
-	f.rows.usage.ofLengths, f.shorten = true, func(value []byte) []byte {
-		if wasTable { // it is inspected even if its values have outgrown the limit
-			value = nil
-		}
-		length = binary.AppendUvarint(length[:0], uint64(len(value)))
-		return length
-	}
 	for movedAt := time.Now(); !reaches(f.offsets(), found.ends); {
 		before := f.remaining(found.ends)
 		err := f.round(ctx)
@@ -59,7 +51,7 @@ func (m *Manager) inspect(ctx context.Context, topic *metadata.Topic) (inspectio
 			err = *fault
 		}
 		switch {
-		case !wasTable && errors.As(err, new(overQuota)):
+		case !wasTable && (f.rows.usage.bytes+f.rows.usage.omitted > maxBytes || errors.As(err, new(overQuota))):
 			return found, nil
 		case err != nil:
 			return inspection{}, err

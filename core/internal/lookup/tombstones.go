@@ -96,7 +96,7 @@ func (m *Manager) runInspections(ctx context.Context) {
 
 func (m *Manager) renewInspection(ctx context.Context, topic *metadata.Topic) {
 	began := time.Now()
-	found, err := m.inspect(ctx, topic)
+	found, err := m.inspect(ctx, topic, max(2*m.MaxBytes, 1<<30))
 	rest := inspectionRest * time.Since(began)
 	switch hiding := len(slices.Concat(found.hiding...)); {
 	case ctx.Err() != nil:

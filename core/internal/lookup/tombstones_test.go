@@ -54,15 +54,15 @@ func TestOnlyTombstonesThatHideRowsAreKept(t *testing.T) {
 	})
 }
 
-func TestAnInspectionEndsOnlyIfTheRowsExceedATable(t *testing.T) {
+func TestAnInspectionIsLimitedByRowsAndNotByTheLog(t *testing.T) {
 	for keys, wantKept := range map[int]bool{1: true, 20: false} {
 		simulate(t, func(f *fixture) {
 			for i := range 20 {
-				f.put(0, fmt.Sprint(i%keys), strings.Repeat("x", 1<<20))
+				f.put(0, fmt.Sprint(i%keys), strings.Repeat("x", 1000))
 			}
 			time.Sleep(time.Second)
 			f.put(1, "0", "")
-			found, err := f.manager.inspect(f.tb.Context(), f.manager.Image().Topic("t"))
+			found, err := f.manager.inspect(f.tb.Context(), f.manager.Image().Topic("t"), 10_000)
 			f.must(err)
 			if kept := found.keeps(1, 0); kept != wantKept {
 				f.tb.Errorf("with %d keys, the tombstone is kept: %v", keys, kept)
