@@ -94,7 +94,11 @@ func (s Stage) MisreadsTotals(next Stage) (may, atOnce bool) {
 	if next.hasWindows() || next.by() == metadata.GroupByKey {
 		return next.hasWindows(), false
 	}
-	has := func(setting string) bool { return s.setting(setting) != nil }
+	has := func(setting string) bool {
+		value := s.setting(setting)
+		list, isList := value.([]any)
+		return value != nil && (!isList || len(list) > 0)
+	}
 	return true, !slices.ContainsFunc([]string{"fields", "distinct", "first", "last", "top_records"}, has)
 }
 
