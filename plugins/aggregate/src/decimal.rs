@@ -72,8 +72,11 @@ fn write_any(n: i128, to: &mut Vec<u8>) {
     if n < 0 {
         to.push(b'-');
     }
-    let n = n.unsigned_abs();
-    write_parts(n / ONE, (n % ONE) as u64, to);
+    let size = n.unsigned_abs();
+    match to_whole(size as i128) {
+        Some(whole) => digits::write(whole, to),
+        None => write_parts(size / ONE, (size % ONE) as u64, to),
+    }
 }
 
 /// Writes a number that is not negative. `fraction` has its 18 places.
