@@ -26,7 +26,13 @@ var (
 )
 
 // flinkJVM selects the throughput collector and bounds the heap, whose default is a quarter of the host's memory.
-var flinkJVM = []string{"-Xmx2g", "-XX:+UseParallelGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"}
+func flinkJVM(query string) []string {
+	heap := "-Xmx2g"
+	if query == "q18" || query == "q19" { // they keep bids until the run ends
+		heap = "-Xmx6g"
+	}
+	return []string{heap, "-XX:+UseParallelGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"}
+}
 
 var flinkSettings = []string{
 	"execution.checkpointing.mode=EXACTLY_ONCE", "state.backend.type=hashmap", "pipeline.object-reuse=true",
@@ -77,7 +83,7 @@ func (s *flinkSide) measure(ctx context.Context, query, dir string) (_ sample, e
 		return sample{}, err
 	}
 	defer f.client.Close()
-	flink, err := thirdparty.Spawn(ctx, filepath.Join(dir, "flink"), "java", slices.Concat(flinkJVM, []string{
+	flink, err := thirdparty.Spawn(ctx, filepath.Join(dir, "flink"), "java", slices.Concat(flinkJVM(query), []string{
 		"-Djava.io.tmpdir=" + dir, "-cp", s.classpath, "Query", flinkSQL, query, s.kafka.Address, s.load.eventFile(),
 		fmt.Sprint("parallelism.default=", min(runtime.NumCPU(), s.partitions)),
 		fmt.Sprintf("execution.checkpointing.interval=%dms", s.checkpoint.Milliseconds()),

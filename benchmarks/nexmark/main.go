@@ -99,14 +99,19 @@ func (b *benchmark) main(ctx context.Context) (err error) {
 	return b.measureAll(ctx, flink)
 }
 
-// measureAll prints the table, also if measurements fail. flink may be nil.
+// measureAll prints the table, also if measurements fail. A query that only Flink cannot finish is a result, and no error,
+// unless Flink finishes none. flink may be nil.
 func (b *benchmark) measureAll(ctx context.Context, flink *flinkSide) error {
 	var rows []row
-	failures := 0
+	var failed, unfinished []string // queries; only Flink can leave one unfinished
 	attempt := func(side, query string, run func(ctx context.Context, query, dir string) (sample, error)) *sample {
 		s, err := b.inDirectory(ctx, query, run)
 		if err != nil {
-			failures++
+			if side == "Flink" && !errors.Is(err, errUnverified) {
+				unfinished = append(unfinished, query)
+			} else {
+				failed = append(failed, query)
+			}
 			fmt.Fprintf(os.Stderr, "%s on %s failed: %v\n", query, side, err)
 			return nil
 		}
@@ -125,8 +130,11 @@ func (b *benchmark) measureAll(ctx context.Context, flink *flinkSide) error {
 	}
 	fmt.Printf("%d events after a warm-up of %d, at %d per second of event time, in %d partitions. Kafka %s, Flink checkpoints every %v. %s.\n\n%s",
 		b.events, b.warm, b.load.rate, b.partitions, thirdparty.KafkaVersion, b.checkpoint, measure.Machine(), table(rows, b.events))
-	if failures > 0 {
-		return fmt.Errorf("%d measurements failed", failures)
+	if len(failed) > 0 || len(unfinished) == len(rows) {
+		return fmt.Errorf("measurements failed: %s", strings.Join(slices.Concat(failed, unfinished), ", "))
+	}
+	if len(unfinished) > 0 {
+		fmt.Printf("\nFlink did not finish %s. The means cover the other queries.\n", strings.Join(unfinished, ", "))
 	}
 	return ctx.Err()
 }

@@ -17,6 +17,8 @@ import (
 	"github.com/wasmill/wasmill/tests/launch"
 )
 
+var errUnverified = errors.New("verify the result")
+
 // job is a query that is deployed on one side.
 type job struct {
 	query  string
@@ -84,7 +86,10 @@ func (b *benchmark) run(ctx context.Context, j job) (sample, error) {
 	if s.cpu <= 0 {
 		return s, errors.New("no CPU time was measured; use Linux and more events")
 	}
-	return s, r.verify(ctx, j.feed)
+	if err := r.verify(ctx, j.feed); err != nil {
+		return s, fmt.Errorf("%w: %w", errUnverified, err)
+	}
+	return s, nil
 }
 
 // process writes a range of events and waits until the job has processed them. It returns the records written so far.

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -23,17 +24,24 @@ func (r row) figures(events int) []float64 {
 	return []float64{rate[0], rate[1], rate[0] / rate[1], mib[0], mib[1], mib[0] / mib[1]}
 }
 
-// table formats the rows and their geometric means in Markdown. A column with a missing figure has no mean.
+// table formats the rows and their geometric means in Markdown. The means omit a query that only Flink has failed, and
+// any other missing figure leaves its column without a mean.
 func table(rows []row, events int) string {
 	var out strings.Builder
 	out.WriteString("| Query | Rows | Wasmill, events/CPU-s | Flink and Kafka, events/CPU-s | Ratio " +
 		"| Wasmill, peak MiB | Flink and Kafka, peak MiB | Ratio | JIT share |\n|---" + strings.Repeat("|--:", 8) + "|\n")
 	means := []float64{1, 1, 1, 1, 1, 1}
+	averaged := slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return r.wasmill != nil && r.flink == nil })
+	if len(averaged) == 0 {
+		averaged = rows
+	}
+	for _, r := range averaged {
+		for i, figure := range r.figures(events) {
+			means[i] *= math.Pow(figure, 1/float64(len(averaged)))
+		}
+	}
 	for _, r := range rows {
 		figures, count, jit := r.figures(events), "-", "-"
-		for i, figure := range figures {
-			means[i] *= math.Pow(figure, 1/float64(len(rows)))
-		}
 		if r.wasmill != nil {
 			count = fmt.Sprint(r.wasmill.rows)
 		}
