@@ -215,15 +215,14 @@ func testRequiredColumn(f *fixture) {
 	f.start(harness.Options{})
 	f.register("JSON", jsonTypes)
 	call(f.t, "POST", f.catalog.URL+"/v1/namespaces", `{"namespace": ["`+f.namespace+`"]}`, nil)
-	for _, column := range []string{"id", "other"} {
-		call(f.t, "POST", f.catalog.URL+"/v1/namespaces/"+f.namespace+"/tables", `{"name": "`+column+`", "schema": {"type": "struct",
-			"fields": [{"id": 1, "name": "`+column+`", "type": "long", "required": true}]}}`, nil)
-	}
 	for i, tt := range []struct {
 		column, subject string
 		refused         bool
 	}{{"id", subject, false}, {"other", subject, true}, {"id", "", true}} {
-		f.spec.Iceberg.Table, f.spec.Iceberg.Subject = f.namespace+"."+tt.column, tt.subject
+		table := fmt.Sprint("table", i) // a sink that was accepted adds columns to its table
+		call(f.t, "POST", f.catalog.URL+"/v1/namespaces/"+f.namespace+"/tables", `{"name": "`+table+`", "schema": {"type": "struct",
+			"fields": [{"id": 1, "name": "`+tt.column+`", "type": "long", "required": true}]}}`, nil)
+		f.spec.Iceberg.Table, f.spec.Iceberg.Subject = f.namespace+"."+table, tt.subject
 		_, err := f.sinks().Put(deadline(f.t), fmt.Sprint(sink, i), f.spec)
 		if (err != nil) != tt.refused || err != nil && !strings.Contains(err.Error(), "required column "+tt.column) {
 			f.t.Errorf("%+v: %v", tt, err)

@@ -46,7 +46,7 @@ func startCluster(f *fixture, binary string) *cluster {
 	f.createTopic(topic, partitions, nil)
 	c.schemas.Store(new([]string))
 	c.addField()
-	f.spec.TimeoutMS, f.spec.Iceberg.Columns, f.spec.Iceberg.CommitIntervalMS = 2000, api.IcebergColumnsSchema, 300
+	f.spec.Iceberg.Columns, f.spec.Iceberg.CommitIntervalMS = api.IcebergColumnsSchema, 300
 	f.put()
 	return c
 }
