@@ -69,6 +69,7 @@ var Exports = []Function{
 	{ExportProcess, signature([]ValueType{I32, I32}, I64), true},
 	{ExportInit, signature([]ValueType{I32, I32}, I32), false},
 	{ExportFields, signature(nil, I32), false},
+	{ExportAbsorb, signature([]ValueType{I32, I32}, I32), false},
 	{ExportOptionalMetrics, signature(nil), false},
 	{ExportPlainOutputs, signature(nil), false},
 	{ExportDecodedKeys, signature(nil), false},

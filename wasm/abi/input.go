@@ -18,9 +18,10 @@ type Input struct {
 	Records       []record.Record // read only; an OffsetDelta of -1 has no offset
 	Principal     string          // of the producer; empty if there is none
 	Salt          Salt
-	State         State  // of a stateful stage; else nil
-	Tables        Tables // of a stage that reads lookup tables; else nil
-	Timer         bool   // the only record is a timer, whose key and timestamp are copied whatever the mask says
+	State         State   // of a stateful stage; else nil
+	Tables        Tables  // of a stage that reads lookup tables; else nil
+	Timer         bool    // the only record is a timer, whose key and timestamp are copied whatever the mask says
+	Times         []int64 // for ExportAbsorb, the stream time of each record; else nil
 }
 
 // Salt distinguishes calls with equal topic, partition, base timestamp and first offset, so that they get different
@@ -43,7 +44,7 @@ func (in *Input) fields(mask Mask) Mask {
 // Size is how many bytes Encode writes.
 func (in *Input) Size(mask Mask) (int, error) {
 	mask = in.fields(mask)
-	n := int64(inputHeaderSize) + int64(len(in.Records))*descriptorSize + int64(len(in.Topic))
+	n := int64(inputHeaderSize) + int64(len(in.Records))*descriptorSize + int64(len(in.Topic)) + 8*int64(len(in.Times))
 	for i := range in.Records {
 		n += int64(RecordSize(&in.Records[i], mask))
 	}
@@ -123,6 +124,10 @@ func (in *Input) Encode(dst []byte, mask Mask) int {
 	}
 	if in.Timer {
 		le.PutUint32(dst[inputHeaderSize+28:], flagTimer)
+	}
+	for _, now := range in.Times {
+		le.PutUint64(dst[at:], uint64(now))
+		at += 8
 	}
 	return at
 }

@@ -17,6 +17,10 @@ const (
 // host never calls it.
 const ExportPlainOutputs = "wasmill_plain_outputs_v1"
 
+// ExportAbsorb takes several records that only change the state of a stateful module. It is optional, and returns the index
+// of the first record that needs ExportProcess, or the number of records.
+const ExportAbsorb = "wasmill_absorb_v1"
+
 // Limits of state. A call that exceeds one traps.
 const (
 	MaxStateKeyBytes   = 4096

@@ -153,6 +153,7 @@ func (c *call) logLine(level slog.Level, line []byte) {
 
 // count adds to a sum of the module's own.
 func (c *call) count(name []byte, delta int64) {
+	c.needRecord()
 	if c.in != nil {
 		if state, ok := c.in.State.(interface{ Count([]byte, int64) }); ok {
 			state.Count(name, delta)
@@ -176,6 +177,7 @@ func (c *call) count(name []byte, delta int64) {
 
 // now is record time, so that a repeated call gets the same time.
 func (c *call) now() int64 {
+	c.needRecord()
 	if c.in != nil {
 		return c.in.BaseTimestamp
 	}
@@ -198,6 +200,7 @@ func (c *call) end() { c.in, c.lookup.unread, c.lookup.key = nil, nil, nil }
 // fill writes random bytes. During a batch they depend only on the module and the call, so that a retry repeats them.
 // Otherwise they are cryptographic: instances must not seed their generators and hash tables alike.
 func (c *call) fill(b []byte) {
+	c.needRecord()
 	if c.in == nil {
 		_, _ = cryptorand.Read(b) // never fails
 		return

@@ -83,7 +83,10 @@ func hostStateRange(c *call, mem api.Memory, stack []uint64) {
 	}
 }
 
-func hostStateTime(c *call, _ api.Memory, stack []uint64) { stack[0] = uint64(c.state(0).Time()) }
+func hostStateTime(c *call, _ api.Memory, stack []uint64) {
+	c.needRecord()
+	stack[0] = uint64(c.state(0).Time())
+}
 
 func hostTimerSet(c *call, mem api.Memory, stack []uint64) {
 	s, key := c.changeState(mem, stack, 0)

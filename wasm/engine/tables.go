@@ -48,6 +48,7 @@ func (l *lastLookup) get(tables abi.Tables, table, key []byte, capacity uint64) 
 }
 
 func hostTableGet(c *call, mem api.Memory, stack []uint64) {
+	c.needRecord()
 	switch size := uint32(stack[1]); {
 	case c.in == nil:
 		panic(errTablesOutsideBatch)

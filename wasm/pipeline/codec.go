@@ -84,7 +84,7 @@ func (d *decoding) close() {
 func (r *run) decodedCalls() error {
 	d := &r.out.decoding
 	for a := 0; a < len(r.from.records) && r.aborted == nil; {
-		fault := r.noteAbort(r.decodeFrom(a))
+		fault := r.noteAbort(r.decodeFrom(a, maxCallBytes))
 		if r.aborted != nil {
 			break
 		}
@@ -101,8 +101,8 @@ func (r *run) decodedCalls() error {
 	return nil
 }
 
-// decodeFrom decodes the records of a call that begins at record a. An error is that of the record after them.
-func (r *run) decodeFrom(a int) error {
+// decodeFrom decodes the records of a call that begins at record a, up to a size. An error is that of the record after them.
+func (r *run) decodeFrom(a, maxBytes int) error {
 	d := &r.out.decoding
 	d.first, d.records, d.values = a, d.records[:0], d.values[:0]
 	keys := r.keyCodec()
@@ -130,7 +130,7 @@ func (r *run) decodeFrom(a int) error {
 			}
 		}
 		size += abi.DescriptorSize + abi.RecordSize(&rec, r.current.mask|abi.FieldValue)
-		if len(d.records) > 0 && size > maxCallBytes {
+		if len(d.records) > 0 && size > maxBytes {
 			break
 		}
 		d.records = append(d.records, rec)

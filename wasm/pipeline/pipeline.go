@@ -176,6 +176,8 @@ type stage struct {
 	stateful   bool
 	stateName  string
 	timerBytes int
+	absorbs    bool // see abi.ExportAbsorb
+	offers     sharedPace
 
 	tables     []string
 	openTables func(context.Context) (TableReader, error) // nil without tables
@@ -286,6 +288,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 		label: s.label(), pool: pool, mask: pool.Mask(), policy: policy, dead: s.DeadLetterTopic, routable: routeCheck(in, s),
 		breaker: breaker{observer: pool.Observer(), module: s.label()}, log: failureLog{noReasons: noLog}, stateful: stateful,
 		plainOutputs: stateful && slices.Contains(m.Info().Exports, abi.ExportPlainOutputs),
+		absorbs:      stateful && m.Info().ABI == abi.Name && slices.Contains(m.Info().Exports, abi.ExportAbsorb),
 		decodedKeys:  slices.Contains(m.Info().Exports, abi.ExportDecodedKeys),
 		inSourceTime: s.InSourceTime, timing: s.Timing, closesWindows: s.ClosesWindows,
 		plainKeys: s.PlainKeys, counters: s.Counters, pauseCode: s.PauseCode, timerBytes: cmp.Or(s.TimerBytes, maxTimerBytes),

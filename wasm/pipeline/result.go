@@ -92,6 +92,19 @@ func (s *set) reset() {
 	s.records, s.sources, s.intact, s.timed = s.records[:0], s.sources[:0], s.intact[:0], s.timed[:0]
 }
 
+// source returns the index of the input record that record i comes from.
+func (s *set) source(i int) int32 {
+	if s.sources == nil {
+		return int32(i)
+	}
+	return s.sources[i]
+}
+
+// sharesSource reports whether another record comes from the same input record as record i.
+func (s *set) sharesSource(i int) bool {
+	return i > 0 && s.source(i-1) == s.source(i) || i+1 < len(s.records) && s.source(i+1) == s.source(i)
+}
+
 // Unchanged reports that the topic gets exactly the input's records. Copies may have been routed besides.
 func (r *Result) Unchanged() bool { return !r.changed && r.left == r.records }
 

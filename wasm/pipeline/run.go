@@ -194,9 +194,7 @@ func (r *run) process(a, b int, searching bool) error {
 		r.out.actions, err = s.pool.Process(r.ctx, &r.call, &r.use, &r.out.arena, r.out.actions[:0])
 	}
 	if err == nil {
-		r.failed = 0
-		s.exhausted.Store(0)
-		s.breaker.succeed()
+		r.noteSuccess()
 		r.apply(a, b, r.out.actions)
 		return r.hold()
 	}
@@ -219,6 +217,12 @@ func (r *run) process(a, b int, searching bool) error {
 	s.breaker.fail(r.pipeline.now())
 	r.fail(a, 0, guest.Reason())
 	return nil
+}
+
+func (r *run) noteSuccess() {
+	r.failed = 0
+	r.current.exhausted.Store(0)
+	r.current.breaker.succeed()
 }
 
 // selectRecords makes records [a, b) of r.from the input of the next call.
@@ -374,12 +378,7 @@ func (r *run) record(i int, group []abi.Action) {
 	}
 }
 
-func (r *run) source(i int) int {
-	if r.from.sources == nil {
-		return i
-	}
-	return int(r.from.sources[i])
-}
+func (r *run) source(i int) int { return int(r.from.source(i)) }
 
 func (r *run) isIntact(i int) bool { return r.from.intact == nil || r.from.intact[i] }
 

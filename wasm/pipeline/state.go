@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -13,7 +14,8 @@ import (
 )
 
 // A stateful stage gets one record or timer per call. Its results then depend only on the state and the records, not on
-// how they were batched, and a failure needs no bisection: only that call's changes are undone.
+// how they were batched, and a failure needs no bisection: only that call's changes are undone. See absorber for
+// the exception.
 
 const (
 	// maxTimerBytes bounds what the timers after one source record produce, because all outputs of a source record are
@@ -43,14 +45,19 @@ type State struct {
 	Keys *map[string][]byte
 }
 
-// compared returns the input of a call of a stage with StageSpec.ComparesKeys, which is one record.
+// compared returns the input of a call of a stage with StageSpec.ComparesKeys.
 func (s *State) compared(input []record.Record) []record.Record {
 	if s.Keys == nil {
 		return input
 	}
-	if key, found := (*s.Keys)[string(input[0].Key)]; found {
-		input = []record.Record{input[0]}
-		input[0].Key = key
+	copied := false
+	for i := range input {
+		if key, found := (*s.Keys)[string(input[i].Key)]; found {
+			if !copied {
+				input, copied = slices.Clone(input), true
+			}
+			input[i].Key = key
+		}
 	}
 	return input
 }
@@ -92,9 +99,10 @@ func (r *run) inRange(source int32) bool {
 type statefulRun struct {
 	*run
 	st       *state.Stage
-	one      set     // the input of a call
-	followed bool    // a later stage may use its bounds
-	passed   []bound // of its outputs
+	one      set       // the input of a call
+	followed bool      // a later stage may use its bounds
+	passed   []bound   // of its outputs
+	absorber *absorber // nil if the stage makes no offers
 
 	// For the source record at hand:
 	timerBytes int   // what the timers have produced
@@ -116,6 +124,10 @@ func (r *run) statefulCalls() error {
 	s := statefulRun{
 		run: r, st: st, one: set{sources: []int32{-1}, intact: []bool{false}, timed: []bool{false}},
 		followed: r.current.timing.Known && r.current.stateName != names[len(names)-1],
+	}
+	if r.current.absorbs && r.in.Trial == nil && len(all.records) >= minOffer {
+		s.absorber = &absorber{stage: &s, input: &all, offerPace: r.current.offers.load()}
+		defer func() { r.current.offers.store(s.absorber.offerPace) }()
 	}
 	tick, idleTo := r.state.Tick, int64(math.MinInt64)
 	if tick != nil {
@@ -149,23 +161,37 @@ func (s *statefulRun) enter(source int32) {
 
 // take processes record i of the stage's input, unless it belongs to another run.
 func (s *statefulRun) take(all *set, i int) error {
-	source := int32(i)
-	if all.sources != nil {
-		source = all.sources[i]
-	}
+	source := all.source(i)
 	if !s.inRange(source) {
 		return nil
 	}
 	if err := s.followBounds(source); err != nil {
 		return err
 	}
+	absorbed := s.absorber.covers(i)
 	s.one.records, s.one.intact[0] = all.records[i:i+1], all.intact == nil || all.intact[i]
 	s.one.timed[0], s.call.Timer = len(all.timed) > 0 && all.timed[i], false
 	s.enter(source)
-	if _, err := s.statefulCall(s.st); err != nil {
+	var err error
+	if absorbed {
+		err = s.passAbsorbed()
+	} else {
+		_, err = s.statefulCall(s.st)
+	}
+	if err != nil {
 		return err
 	}
 	return s.fireTimers()
+}
+
+// passAbsorbed is statefulCall for a record that an offer has already added to the state.
+func (s *statefulRun) passAbsorbed() error {
+	s.beginCall(s.st)
+	s.noteSuccess()
+	s.drop(0, 1)
+	s.nth++
+	s.raise(0, OutcomeAbsorbed)
+	return s.hold()
 }
 
 // followBounds advances the stage by the bounds that earlier stages have reached with the source records before end.
@@ -237,17 +263,28 @@ func (s *statefulRun) passBound(fired int64) {
 	}
 }
 
+// advancesTo returns the stream time that a record or a timer with a timestamp leads to.
+func (r *run) advancesTo(timestamp int64, timer bool) int64 {
+	if r.current.leaders != nil || r.state.Held && !timer {
+		return min(timestamp, 0) // only bounds or ticks advance stream time
+	}
+	return timestamp
+}
+
+// beginCall starts the call for the only record of r.from.
+func (r *run) beginCall(st *state.Stage) {
+	at := r.from.records[0].Timestamp
+	if r.call.BaseTimestamp = at; r.current.leaders == nil && r.state.Held && !r.call.Timer {
+		st.BeginHeld(at, !r.current.inSourceTime && (r.state.Tick != nil || at != r.in.Records[r.source(0)].Timestamp))
+	} else {
+		st.Begin(r.advancesTo(at, r.call.Timer))
+	}
+}
+
 // statefulCall processes the only record of r.from, and returns the size of what it has produced.
 func (r *run) statefulCall(st *state.Stage) (size int, err error) {
 	before := r.outcome.Failed - r.windows.refused
-	r.call.BaseTimestamp = r.from.records[0].Timestamp
-	if at := r.call.BaseTimestamp; r.current.leaders != nil {
-		st.Begin(min(at, 0)) // only bounds advance its stream time
-	} else if r.state.Held && !r.call.Timer {
-		st.BeginHeld(at, !r.current.inSourceTime && (r.state.Tick != nil || at != r.in.Records[r.source(0)].Timestamp))
-	} else {
-		st.Begin(at)
-	}
+	r.beginCall(st)
 	if r.out.decoding.codec != nil && !r.call.Timer {
 		err = r.decodedCalls()
 	} else {

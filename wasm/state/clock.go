@@ -74,6 +74,9 @@ func (s *Stage) NextTimer() int64 {
 	return s.timerAt
 }
 
+// MayBeDue reports whether a timer is due at a stream time, or one that was set and deleted since NextTimer would be.
+func (s *Stage) MayBeDue(at int64) bool { return s.timerAt <= at }
+
 func (c *clock) encode() []byte {
 	stored := appendTime(make([]byte, 0, heldClockBytes+timeBytes), c.time)
 	if c.seen != unknown {

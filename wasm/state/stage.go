@@ -15,6 +15,7 @@ type Stage struct {
 	lowered    lowering
 	recordTime int64 // of the current call, if it began with BeginHeld
 	readTime   bool  // the current call has read stream time
+	usedExpiry bool  // the current call has read or written a value that expires
 	begun      clock // at Begin
 	mark       int
 	written    int
@@ -46,7 +47,7 @@ func (s *Stage) Begin(timestamp int64) {
 	point, freed := s.table.undo.beginCall()
 	s.table.held -= freed
 	s.begun, s.mark, s.written = s.clock, point, 0
-	s.time, s.recordTime, s.readTime = max(s.time, timestamp), unknown, false
+	s.time, s.recordTime, s.readTime, s.usedExpiry = max(s.time, timestamp), unknown, false, false
 }
 
 // Undo reverts the changes of the call. Stream time stays, so that the call can be repeated.
@@ -64,6 +65,9 @@ func (s *Stage) Abort() {
 
 // Written is the size of the keys and values that the call has changed.
 func (s *Stage) Written() int { return s.written }
+
+// UsedExpiry reports whether the call has read or written a value that expires.
+func (s *Stage) UsedExpiry() bool { return s.usedExpiry }
 
 // Count adds to a metric of the module, if Counters tracks it.
 func (s *Stage) Count(name []byte, delta int64) { s.Counters.add(name, delta) }
@@ -100,6 +104,7 @@ func (s *Stage) set(key, value []byte) {
 
 func (s *Stage) live(stored []byte) bool {
 	_, expires := decodeValue(stored)
+	s.usedExpiry = s.usedExpiry || expires != never
 	return expires == never || expires > s.now()
 }
 
@@ -115,6 +120,7 @@ func (s *Stage) Get(key []byte) (value []byte, found bool) {
 
 // Put stores a value that expires after ttl milliseconds of stream time, or never if ttl is 0.
 func (s *Stage) Put(key, value []byte, ttl int64) {
+	s.usedExpiry = s.usedExpiry || ttl > 0
 	expires := s.now() + ttl
 	if expires <= s.now() { // no ttl, or an overflow
 		expires = never
