@@ -40,7 +40,7 @@ pub fn advance(end: i64, buffer: &mut Vec<u8>) {
 ///
 /// That release did not record this time. If it left windows, every earlier window that has ended counts as closed.
 #[inline(never)]
-pub fn through(old_window: Option<i64>) -> i64 {
+pub fn through(old_window: Option<i64>, now: i64) -> i64 {
     if let Some(end) = load(&mut Vec::new()) {
         return end;
     }
@@ -48,7 +48,7 @@ pub fn through(old_window: Option<i64>) -> i64 {
         .take(MAX_SAMPLE)
         .filter(|(key, totals)| !keys::is_reserved(key) && stamp::position(totals).is_none());
     let first_open = unstamped.filter_map(|(key, _)| Some(split_key(&key)?.2)).chain(old_window).min();
-    let end = first_open.map_or(i64::MIN, |end| state::time().min(end.saturating_sub(1)));
+    let end = first_open.map_or(i64::MIN, |end| now.min(end.saturating_sub(1)));
     store(end);
     end
 }

@@ -6,6 +6,7 @@
 use crate::config::Hops;
 use crate::input::Input;
 use crate::layout::Layout;
+use crate::open::Open;
 use crate::sets::Values;
 use crate::stamp::Stamp;
 use crate::totals::Totals;
@@ -27,37 +28,49 @@ const TOO_MANY_TIES: &str =
 /// An open window's start and end.
 type Bounds = Option<(i64, i64)>;
 
+/// What open totals are stored with.
+#[derive(Clone, Copy, Default)]
+struct Window {
+    bounds: Bounds,
+    /// See `stamp`.
+    is_text: bool,
+}
+
 pub struct Fixed {
     hops: Option<Hops>,
     grace: i64,
-    updates: bool,
+    pub updates: bool,
     stamp: Stamp,
-    totals: Totals,
+    open: Open<Window>,
     key: Vec<u8>,
     value: Vec<u8>,
-    scope: Vec<u8>,
 }
 
 impl Fixed {
     pub fn new(by: &str, hops: Option<Hops>, grace: i64, updates: bool, layout: &Rc<Layout>) -> Self {
         let only_counts = hops.is_none() && layout.fields.is_empty() && layout.is_plain();
         let stamp = Stamp::new(by, hops.is_some() && updates, only_counts);
-        let (key, value, scope) = Default::default();
-        Fixed { hops, grace, updates, stamp, totals: Totals::new(layout), key, value, scope }
+        Fixed { hops, grace, updates, stamp, open: Open::new(layout), key: Vec::new(), value: Vec::new() }
     }
 
+    /// Without an output, the totals stay open until `finish`. Updates need one.
     #[inline(always)]
-    pub fn add(&mut self, group: &[u8], spelling: Spelling, input: &Input, out: &mut Output) -> Outcome {
+    pub fn add(&mut self, group: &[u8], spelling: Spelling, input: &Input, mut out: Option<&mut Output>) -> Outcome {
         let Some(Hops { size, advance }) = self.hops else { return self.update(group, spelling, None, input, out) };
-        let (now, grace, last) = (state::time(), self.grace, input.at - input.at.rem_euclid(advance));
-        let starts = (0..=(last + size - 1 - input.at) / advance).rev().map(|i| last - i * advance);
-        let mut outcome = Outcome::Late(last + size);
-        for start in starts.filter(|start| start + size + grace > now) {
-            match self.update(group, spelling, Some((start, start + size, now)), input, out) {
-                Outcome::Added => outcome = Outcome::Added,
-                Outcome::Late(_) => (),
-                rejected => return rejected,
+        let last = input.at - input.at.rem_euclid(advance);
+        let (mut start, mut outcome) = (last, Outcome::Late(last + size));
+        if size > advance {
+            start -= (last + size - 1 - input.at) / advance * advance;
+        }
+        while start <= last {
+            if start + size + self.grace > input.now {
+                match self.update(group, spelling, Some((start, start + size)), input, out.as_deref_mut()) {
+                    Outcome::Added => outcome = Outcome::Added,
+                    Outcome::Late(_) => (),
+                    rejected => return rejected,
+                }
             }
+            start += advance;
         }
         outcome
     }
@@ -77,6 +90,7 @@ impl Fixed {
     /// Whether an earlier release has begun totals under a field's own spelling. Those continue.
     #[inline(never)]
     fn has_totals_as(&mut self, spelling: &[u8], bounds: Bounds) -> bool {
+        self.finish(None);
         self.set_key(spelling, bounds);
         if spelling.len() > MAX_GROUP || !state::get_into(&self.key, &mut self.value) {
             return false;
@@ -85,81 +99,118 @@ impl Fixed {
         !origin.other_by && !origin.is_text
     }
 
-    /// Adds the record to the group's totals. `window` is the start, the end and stream time.
+    /// Adds the record to the group's totals in one window.
     fn update(
         &mut self,
         group: &[u8],
         spelling: Spelling,
-        window: Option<(i64, i64, i64)>,
+        bounds: Bounds,
         input: &Input,
-        out: &mut Output,
+        mut out: Option<&mut Output>,
     ) -> Outcome {
-        let bounds = window.map(|(start, end, _)| (start, end));
         let group = match spelling {
             Spelling::Respelled(own) if self.has_totals_as(own, bounds) => own,
             _ => group,
         };
-        self.set_key(group, bounds);
-        let (mut found, mut is_text) = (state::get_into(&self.key, &mut self.value), false);
-        if found {
-            let origin = self.stamp.remove(&mut self.value);
-            if let Some((_, end, _)) = window {
-                if !origin.stamped {
-                    closed::through(Some(end)); // the stamp is about to hide that the state is from release 0.3.0
-                } else if origin.other_by && !origin.emitted {
-                    if !self.updates {
-                        return Outcome::Rejected(CODE_REGROUPED, REGROUPED);
-                    }
-                    emit(group, &self.result(bounds).0, None, out);
-                }
-            }
-            self.totals.read(&self.value);
-            if origin.other_by {
-                self.totals.restart();
-            }
-            (found, is_text) = (!origin.other_by, origin.is_text);
-        } else {
-            if let Some((_, end, now)) = window {
-                if end <= now && end <= closed::through(None) {
-                    return Outcome::Late(end); // the window closed under a shorter grace period
-                }
-                state::set_timer(&self.key, end + self.grace);
-            }
-            self.totals.clear();
-        }
-        if !self.totals.add(input) {
-            absorb(&mut self.scope);
-            return Outcome::Added;
-        }
-        is_text |= !found && matches!(spelling, Spelling::Quoted) && respelled_value(group).is_some();
-        self.store(group, bounds, is_text, input, out)
-    }
-
-    #[inline(always)]
-    fn store(&mut self, group: &[u8], bounds: Bounds, is_text: bool, input: &Input, out: &mut Output) -> Outcome {
-        let plain = self.totals.is_plain();
-        if !plain {
-            if self.totals.has_too_many_ties() {
+        let index = match self.open.find(group, start_of(bounds)) {
+            Some(index) => index,
+            None => match self.load(group, spelling, bounds, input.now, out.as_deref_mut()) {
+                Ok(index) => index,
+                Err(outcome) => return outcome,
+            },
+        };
+        let entry = self.open.entry(index);
+        if entry.totals.add(input) {
+            if entry.totals.has_too_many_ties() {
+                self.open.close(|_| ());
                 return Outcome::Rejected(CODE_TOO_MANY_TIES, TOO_MANY_TIES);
             }
             if !input.parts.distinct.is_empty() {
-                self.totals.add_distinct(scope_of(&self.key, &mut self.scope), input, &mut self.value);
+                entry.totals.add_distinct(scope_of(&entry.key, &mut self.key), input, &mut self.value);
             }
+            entry.changed = true;
+        } else if out.is_some() {
+            count_as_absorbed(&mut self.key);
         }
-        if plain || self.updates {
-            self.totals.render(bounds, &mut self.value);
+        if out.is_some() || self.open.is_full(index) {
+            self.finish(out);
         }
-        if self.updates {
-            emit(group, &self.value, None, out);
-        }
-        if !plain {
-            self.value.clear();
-            self.totals.encode(&mut self.value);
-            self.value.extend_from_slice(ENDING);
-        }
-        self.stamp.add(&mut self.value, is_text);
-        state::put(&self.key, &self.value);
         Outcome::Added
+    }
+
+    /// Opens the group's totals in a window.
+    #[inline(never)]
+    fn load(
+        &mut self,
+        group: &[u8],
+        spelling: Spelling,
+        bounds: Bounds,
+        now: i64,
+        out: Option<&mut Output>,
+    ) -> Result<usize, Outcome> {
+        self.set_key(group, bounds);
+        let origin = state::get_into(&self.key, &mut self.value).then(|| self.stamp.remove(&mut self.value));
+        match (origin, bounds) {
+            (Some(origin), Some((_, end))) if !origin.stamped => {
+                self.closed_through(Some(end), now); // the stamp is about to hide that the state is from release 0.3.0
+            }
+            (Some(origin), Some(_)) if origin.other_by && !origin.emitted => match out.filter(|_| self.updates) {
+                Some(out) => emit(group, &self.result(bounds).0, None, out),
+                None => return Err(Outcome::Rejected(CODE_REGROUPED, REGROUPED)),
+            },
+            // The window closed under a shorter grace period.
+            (None, Some((_, end))) if end <= now && end <= self.closed_through(None, now) => {
+                return Err(Outcome::Late(end))
+            }
+            (None, Some((_, end))) => state::set_timer(&self.key, end + self.grace),
+            _ => (),
+        }
+        let index = self.open.add(group, start_of(bounds), &mut self.key);
+        let entry = self.open.entry(index);
+        match origin {
+            Some(_) => entry.totals.read(&self.value),
+            None => entry.totals.clear(),
+        }
+        if origin.is_some_and(|origin| origin.other_by) {
+            entry.totals.restart();
+        }
+        let is_text = match origin {
+            Some(origin) if !origin.other_by => origin.is_text,
+            _ => matches!(spelling, Spelling::Quoted) && respelled_value(group).is_some(),
+        };
+        entry.extra = Window { bounds, is_text };
+        Ok(index)
+    }
+
+    /// `closed::through` may search the state, which must then have all totals.
+    #[cold]
+    fn closed_through(&mut self, old_window: Option<i64>, now: i64) -> i64 {
+        let value = std::mem::take(&mut self.value);
+        self.finish(None);
+        self.value = value;
+        closed::through(old_window, now)
+    }
+
+    /// Stores the open totals, and emits their updates.
+    #[inline(never)]
+    pub fn finish(&mut self, out: Option<&mut Output>) {
+        let mut updates = out.filter(|_| self.updates);
+        self.open.close(|entry| {
+            let plain = entry.totals.is_plain();
+            if plain || updates.is_some() {
+                entry.totals.render(entry.extra.bounds, &mut self.value);
+            }
+            if let Some(out) = &mut updates {
+                emit(entry.group(), &self.value, None, out);
+            }
+            if !plain {
+                self.value.clear();
+                entry.totals.encode(&mut self.value);
+                self.value.extend_from_slice(ENDING);
+            }
+            self.stamp.add(&mut self.value, entry.extra.is_text);
+            state::put(&entry.key, &self.value);
+        });
     }
 
     /// The result of the stored totals in `value` under their own settings, and their distinct values.
@@ -168,7 +219,7 @@ impl Fixed {
         if self.value.starts_with(b"{") {
             return (self.value.clone(), Values::default());
         }
-        let (totals, mut result) = (Totals::stored_like(&self.totals.layout, &self.value), Vec::with_capacity(256));
+        let (totals, mut result) = (Totals::stored_like(&self.open.layout, &self.value), Vec::with_capacity(256));
         totals.render(bounds, &mut result);
         (result, totals.values)
     }
@@ -185,7 +236,7 @@ impl Fixed {
             if !emitted {
                 emit(group, &result, Some(end), out);
             }
-            values.delete(scope_of(key, &mut self.scope), at);
+            values.delete(scope_of(key, &mut self.key), at);
         }
         state::delete(key);
         closed::advance(end, &mut self.value);
@@ -195,8 +246,13 @@ impl Fixed {
 /// Makes the account count a record that has missed a top list as absorbed, which takes a write to the state. Deleting
 /// an absent key is such a write, and adds nothing to the changelog.
 #[inline(never)]
-fn absorb(key: &mut Vec<u8>) {
+fn count_as_absorbed(key: &mut Vec<u8>) {
     state::delete(keys::begin(b'a', key));
+}
+
+#[inline(always)]
+fn start_of(bounds: Bounds) -> i64 {
+    bounds.map_or(0, |(start, _)| start)
 }
 
 fn scope_of<'a>(key: &[u8], scope: &'a mut Vec<u8>) -> &'a mut Vec<u8> {

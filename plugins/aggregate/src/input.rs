@@ -33,6 +33,8 @@ pub struct Parts {
 
 pub struct Input<'a> {
     pub at: i64,
+    /// Stream time. Totals that never end do not use it.
+    pub now: i64,
     pub value: &'a [u8],
     pub parts: &'a Parts,
 }
@@ -79,14 +81,14 @@ impl Extractor {
     }
 
     #[inline(always)]
-    pub fn extract<'a>(&'a mut self, value: &'a [u8], at: i64) -> Result<Input<'a>, Refusal> {
+    pub fn extract<'a>(&'a mut self, value: &'a [u8], at: i64, now: i64) -> Result<Input<'a>, Refusal> {
         if self.parses {
             self.parse(value, at)?;
         }
         if self.windowed && at.unsigned_abs() > 1 << 62 {
             return Err((CODE_UNUSABLE, "the timestamp is out of range".into()));
         }
-        Ok(Input { at, value, parts: &self.parts })
+        Ok(Input { at, now, value, parts: &self.parts })
     }
 
     #[inline(never)]

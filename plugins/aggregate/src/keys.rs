@@ -5,7 +5,7 @@
 //! | Byte | Rest | Content |
 //! |---|---|---|
 //! | `h` | | `horizon` |
-//! | `a` | | Never stored; see `fixed::absorb` |
+//! | `a` | | Never stored; see `fixed::count_as_absorbed` |
 //! | `v` | The key of the totals, a `distinct::Member` | A distinct value of a fixed window that is in no page |
 //! | `p` | A scope without `PREFIX`, a number | A page of `sets` |
 //! | `x` | A scope's length, a key in it | The timer that continues `distinct::sweep` |

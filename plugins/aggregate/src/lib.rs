@@ -15,9 +15,11 @@ mod input;
 mod keys;
 mod late;
 mod layout;
+mod open;
 mod order;
 mod queue;
 mod ranking;
+mod recent;
 mod rendered;
 mod sessions;
 mod sets;
@@ -43,7 +45,7 @@ use sessions::Sessions;
 use sliding::Sliding;
 use std::rc::Rc;
 use timer::Timer;
-use wasmill::{state, Emission, Output, Part, Record, Transform};
+use wasmill::{state, Absorb, Emission, Output, Part, Record, Transform};
 
 const CODE_UNUSABLE: u16 = 2;
 const CODE_LATE: u16 = 3;
@@ -73,6 +75,7 @@ enum Active {
 struct Aggregate {
     identity: Identity,
     max_group: usize,
+    is_windowed: bool,
     extractor: Extractor,
     layout: Rc<Layout>,
     active: Active,
@@ -105,9 +108,11 @@ impl Transform for Aggregate {
                 (Active::Sliding(Sliding::new(series, grace, &layout)), Some(series), None)
             }
         };
+        let is_windowed = !matches!(windows, Windows::Endless);
         Ok(Aggregate {
+            is_windowed,
             max_group: if series.is_none() && layout.is_plain() { fixed::MAX_GROUP } else { keys::MAX_GROUP },
-            extractor: Extractor::new(&layout, &identity, !matches!(windows, Windows::Endless)),
+            extractor: Extractor::new(&layout, &identity, is_windowed),
             fixed: Fixed::new(&by, hops, grace, updates, &layout),
             identity,
             layout,
@@ -128,17 +133,35 @@ impl Transform for Aggregate {
             return self.fire(r.key().unwrap_or_default(), r.timestamp(), out);
         }
         let Some(value) = r.value() else { return };
-        match self.add(r, value, out) {
+        let now = if self.is_windowed { state::time() } else { 0 };
+        let outcome = self.add(r, value, now, Some(out));
+        self.finish();
+        match outcome {
             Ok(Outcome::Added) => (),
-            Ok(Outcome::Late(end)) => self.late.refuse(end, state::time(), out),
+            Ok(Outcome::Late(end)) => self.late.refuse(end, now, out),
             Ok(Outcome::Rejected(code, why)) => out.reject(code, why),
             Err((code, why)) => self.on_invalid.refuse(code, &why, out),
         }
     }
 }
 
+impl Absorb for Aggregate {
+    fn absorb<'a>(&mut self, mut records: impl Iterator<Item = (Record<'a>, i64)>) -> Result<(), usize> {
+        if self.fixed.updates {
+            return Err(0);
+        }
+        let other = records.find(|(r, now)| {
+            !matches!(r.value().map(|value| self.add(r, value, *now, None)), Some(Ok(Outcome::Added)))
+        });
+        self.finish();
+        other.map_or(Ok(()), |(r, _)| Err(r.index()))
+    }
+}
+
 impl Aggregate {
-    fn add(&mut self, r: &Record, value: &[u8], out: &mut Output) -> Result<Outcome, Refusal> {
+    /// `finish` must follow, to store the totals.
+    #[inline(always)]
+    fn add(&mut self, r: &Record, value: &[u8], now: i64, out: Option<&mut Output>) -> Result<Outcome, Refusal> {
         let group = self.identity.spelled(r).map_err(|why| self.identity.explain(why))?;
         let (group, spelling) = group.unwrap_or((Default::default(), Spelling::Unchanged));
         if group.len() > self.max_group {
@@ -147,13 +170,23 @@ impl Aggregate {
         if keys::is_reserved(&group) {
             return Err((CODE_UNUSABLE, "the group begins with bytes that are reserved for the state".into()));
         }
-        let input = self.extractor.extract(value, r.timestamp())?;
+        let input = self.extractor.extract(value, r.timestamp(), now)?;
         Ok(match &mut self.active {
             Active::Fixed => self.fixed.add(&group, spelling, &input, out),
             Active::Sessions(sessions) => sessions.add(&group, &input),
             Active::Sliding(sliding) => sliding.add(&group, &input),
             Active::Ranking(ranking) => ranking.add(&group, &input),
         })
+    }
+
+    #[inline(always)]
+    fn finish(&mut self) {
+        match &mut self.active {
+            Active::Fixed => self.fixed.finish(None),
+            Active::Sessions(sessions) => sessions.finish(),
+            Active::Sliding(sliding) => sliding.finish(),
+            Active::Ranking(ranking) => ranking.finish(),
+        }
     }
 
     #[inline(never)]
@@ -185,3 +218,4 @@ fn emit(group: &[u8], value: &[u8], end: Option<i64>, out: &mut Output) {
 extern "C" fn wasmill_plain_outputs_v1() {}
 
 wasmill::transform!(Aggregate);
+wasmill::absorb!();

@@ -11,10 +11,11 @@
 //! | `WINDOW` | The window's end | Its `Progress`. The key without the end is the timer |
 //! | `CANDIDATE` | The window's end, an `order`, the group | The result without its rank |
 
-use crate::horizon::Horizon;
+use crate::horizon::Closed;
 use crate::input::Input;
 use crate::keys::Series;
 use crate::layout::{Layout, Measure, Top};
+use crate::open::Open;
 use crate::step::Step;
 use crate::timer::Timer;
 use crate::totals::{self, Totals};
@@ -30,46 +31,65 @@ const CANDIDATE: u8 = b'c';
 
 pub struct Ranking {
     series: Series,
-    grace: i64,
-    totals: Totals,
+    closed: Closed,
+    panes: Open<()>,
     key: Vec<u8>,
     value: Vec<u8>,
-    scope: Vec<u8>,
 }
 
 impl Ranking {
     pub fn new(series: Series, grace: i64, layout: &Rc<Layout>) -> Self {
-        let (key, value, scope) = Default::default();
-        Ranking { series, grace, totals: Totals::new(layout), key, value, scope }
+        Ranking { series, closed: Closed::new(grace), panes: Open::new(layout), key: Vec::new(), value: Vec::new() }
     }
 
     #[inline(never)]
     pub fn add(&mut self, group: &[u8], input: &Input) -> Outcome {
         let Series { length: size, advance, .. } = self.series;
-        let pane = input.at - input.at.rem_euclid(advance);
-        let closed = Horizon::load(self.grace, &mut self.key, &mut self.value).closed;
+        let (pane, closed) = (input.at - input.at.rem_euclid(advance), self.closed.at(input.now));
         if pane + size <= closed {
             return Outcome::Late(pane + size);
         }
+        let index = self.panes.find(group, pane).unwrap_or_else(|| self.load(group, pane, closed));
+        let entry = self.panes.entry(index);
+        entry.totals.add(input);
+        entry.changed = true;
+        if !input.parts.distinct.is_empty() {
+            let scope = self.series.begin(SET, &mut self.key).time(pane).bytes(group);
+            entry.totals.add_distinct(scope, input, &mut self.value);
+        }
+        if self.panes.is_full(index) {
+            self.finish();
+        }
+        Outcome::Added
+    }
+
+    /// Opens a group's totals in a pane.
+    #[inline(always)]
+    fn load(&mut self, group: &[u8], pane: i64, closed: i64) -> usize {
         self.series.begin(PANE, &mut self.key).time(pane).extend_from_slice(group);
-        if state::get_into(&self.key, &mut self.value) {
-            self.totals.read(&self.value);
+        let index = self.panes.add(group, pane, &mut self.key);
+        let (entry, advance) = (self.panes.entry(index), self.series.advance);
+        if state::get_into(&entry.key, &mut self.value) {
+            entry.totals.read(&self.value);
         } else {
             let first_open = if closed > pane { closed - closed.rem_euclid(advance) } else { pane } + advance;
-            if open(self.series, first_open, &self.totals.layout) {
-                state::set_timer(&self.series.key(WINDOW), first_open + self.grace);
+            if open(self.series, first_open, &entry.totals.layout) {
+                state::set_timer(&self.series.key(WINDOW), first_open + self.closed.grace);
             }
-            self.totals.clear();
+            entry.totals.clear();
         }
-        self.totals.add(input);
-        if !input.parts.distinct.is_empty() {
-            let scope = self.series.begin(SET, &mut self.scope).time(pane).bytes(group);
-            self.totals.add_distinct(scope, input, &mut self.value);
-        }
-        self.value.clear();
-        self.totals.encode(&mut self.value);
-        state::put(&self.key, &self.value);
-        Outcome::Added
+        index
+    }
+
+    /// Stores the open totals. It must run before a call returns.
+    #[inline(never)]
+    pub fn finish(&mut self) {
+        self.panes.close(|entry| {
+            self.value.clear();
+            entry.totals.encode(&mut self.value);
+            state::put(&entry.key, &self.value);
+        });
+        self.closed.forget();
     }
 }
 

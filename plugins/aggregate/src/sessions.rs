@@ -9,10 +9,11 @@
 //! | `CELL` | The group, the cell's start | A `Cell` and its totals. Also the timer |
 //! | `SET` | The same, a `distinct::Member` | A distinct value. Those of a session gather under its first cell |
 
-use crate::horizon::Horizon;
+use crate::horizon::Closed;
 use crate::input::Input;
 use crate::keys::Series;
 use crate::layout::Layout;
+use crate::open::Open;
 use crate::step::Step;
 use crate::timer::Timer;
 use crate::totals::{self, Totals};
@@ -24,6 +25,7 @@ use wasmill::{state, Output};
 const CELL: u8 = b'c';
 const SET: u8 = b'v';
 
+#[derive(Default)]
 struct Cell {
     /// The first timestamp, including the earlier cells that have been merged.
     first: i64,
@@ -57,41 +59,63 @@ impl Cell {
 
 pub struct Sessions {
     series: Series,
-    grace: i64,
+    closed: Closed,
     max_length: i64,
-    totals: Totals,
+    open: Open<Cell>,
     key: Vec<u8>,
     value: Vec<u8>,
 }
 
 impl Sessions {
     pub fn new(series: Series, grace: i64, max_length: i64, layout: &Rc<Layout>) -> Self {
-        Sessions { series, grace, max_length, totals: Totals::new(layout), key: Vec::new(), value: Vec::new() }
+        let (key, value) = Default::default();
+        Sessions { series, closed: Closed::new(grace), max_length, open: Open::new(layout), key, value }
     }
 
     #[inline(never)]
     pub fn add(&mut self, group: &[u8], input: &Input) -> Outcome {
-        let (at, gap, max_length) = (input.at, self.series.length, self.max_length);
+        let at = input.at;
         // An earlier record could belong to a session that has been emitted.
-        if at < Horizon::load(self.grace, &mut self.key, &mut self.value).closed {
+        if at < self.closed.at(input.now) {
             return Outcome::Late(at + 1);
         }
-        let start = at - at.rem_euclid(gap);
-        let mut cell = Cell { first: at, last: at, max_length, ending: false, cut: false, cursor: Vec::new() };
-        if state::get_into(self.series.begin(CELL, &mut self.key).bytes(group).time(start), &mut self.value) {
-            let (stored, totals) = Cell::decode(&self.value);
-            (cell.first, cell.last) = (stored.first.min(at), stored.last.max(at));
-            self.totals.read(totals);
-        } else {
-            state::set_timer(&self.key, at + gap + self.grace);
-            self.totals.clear();
-        }
-        self.totals.add(input);
-        cell.store(&self.key, &self.totals, &mut self.value);
+        let start = at - at.rem_euclid(self.series.length);
+        let index = self.open.find(group, start).unwrap_or_else(|| self.load(group, start, at));
+        let entry = self.open.entry(index);
+        (entry.extra.first, entry.extra.last) = (entry.extra.first.min(at), entry.extra.last.max(at));
+        entry.totals.add(input);
+        entry.changed = true;
         if !input.parts.distinct.is_empty() {
             distinct::collect(self.series.begin(SET, &mut self.key).bytes(group).time(start), input);
         }
+        if self.open.is_full(index) {
+            self.finish();
+        }
         Outcome::Added
+    }
+
+    /// Opens the cell for a record's timestamp.
+    #[inline(always)]
+    fn load(&mut self, group: &[u8], start: i64, at: i64) -> usize {
+        let index = self.open.add(group, start, self.series.begin(CELL, &mut self.key).bytes(group).time(start));
+        let entry = self.open.entry(index);
+        entry.extra = Cell { first: at, last: at, max_length: self.max_length, ..Cell::default() };
+        if state::get_into(&entry.key, &mut self.value) {
+            let (stored, totals) = Cell::decode(&self.value);
+            (entry.extra.first, entry.extra.last) = (stored.first, stored.last);
+            entry.totals.read(totals);
+        } else {
+            state::set_timer(&entry.key, at + self.series.length + self.closed.grace);
+            entry.totals.clear();
+        }
+        index
+    }
+
+    /// Stores the open cells. It must run before a call returns.
+    #[inline(never)]
+    pub fn finish(&mut self) {
+        self.open.close(|entry| entry.extra.store(&entry.key, &entry.totals, &mut self.value));
+        self.closed.forget();
     }
 }
 

@@ -6,6 +6,7 @@
 
 use crate::distinct::{self, Member};
 use crate::keys;
+use crate::recent::Recent;
 use crate::wire::{self, Reader, Writer};
 use wasmill::{bytes::equal, state};
 
@@ -48,6 +49,7 @@ pub struct Values {
     bytes: u64,
     /// Some values have their own keys. In totals of version 1, all do.
     pub keyed: bool,
+    recent: Recent,
     /// Buffers for an entry's id and a page's key.
     id: Vec<u8>,
     key: Vec<u8>,
@@ -57,6 +59,7 @@ impl Values {
     #[inline(always)]
     pub fn clear(&mut self) {
         self.inline.clear();
+        self.recent.clear();
         (self.pages, self.bytes, self.keyed) = (0, 0, false);
     }
 
@@ -67,6 +70,7 @@ impl Values {
     pub fn decode(&mut self, r: &mut Reader) {
         (self.keyed, self.pages, self.bytes) = (r.flag(), r.uint() as u32, r.uint());
         r.bytes().clone_into(&mut self.inline);
+        self.recent.clear();
     }
 
     /// Adds values, each with the index of its set, and counts the new ones. The content of `page` is replaced.
@@ -75,9 +79,12 @@ impl Values {
             let bank = sets[*i].bank();
             let shares = |(i, other): &&(usize, Member)| sets[*i].bank() == bank && equal(other.text(), first.text());
             let (same, rest) = members.split_at(1 + others.iter().take_while(shares).count());
-            self.id.clear();
-            self.id.uint(bank).extend_from_slice(first.text());
-            self.add_entry(scope, same, sets, page);
+            let bits = same.iter().fold(0, |bits, (i, _)| bits | sets[*i].bit());
+            if self.pages == 0 || !self.recent.repeats(first, bank, bits) {
+                self.id.clear();
+                self.id.uint(bank).extend_from_slice(first.text());
+                self.add_entry(scope, same, sets, page);
+            }
             members = rest;
         }
         self.grow(scope, page);

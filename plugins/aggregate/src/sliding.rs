@@ -11,7 +11,7 @@
 //! | `ENTRY` | The group, a sequence number | A timestamp and totals |
 //! | `SEEN` | The group, a `distinct::Member` | The last timestamp of a value in the queue |
 
-use crate::horizon::Horizon;
+use crate::horizon::Closed;
 use crate::input::Input;
 use crate::keys::Series;
 use crate::layout::Layout;
@@ -32,7 +32,7 @@ pub const SEEN: u8 = b'w';
 
 pub struct Sliding {
     series: Series,
-    grace: i64,
+    closed: Closed,
     totals: Totals,
     key: Vec<u8>,
     value: Vec<u8>,
@@ -40,19 +40,19 @@ pub struct Sliding {
 
 impl Sliding {
     pub fn new(series: Series, grace: i64, layout: &Rc<Layout>) -> Self {
-        Sliding { series, grace, totals: Totals::new(layout), key: Vec::new(), value: Vec::new() }
+        Sliding { series, closed: Closed::new(grace), totals: Totals::new(layout), key: Vec::new(), value: Vec::new() }
     }
 
     #[inline(never)]
     pub fn add(&mut self, group: &[u8], input: &Input) -> Outcome {
         let at = input.at;
-        if at < Horizon::load(self.grace, &mut self.key, &mut self.value).closed {
+        if at < self.closed.at(input.now) {
             return Outcome::Late(at + 1);
         }
         if state::get_into(self.series.begin(CELL, &mut self.key).bytes(group).time(at), &mut self.value) {
             self.totals.read(decode_cell(&self.value).1);
         } else {
-            state::set_timer(&self.key, at + 1 + self.grace);
+            state::set_timer(&self.key, at + 1 + self.closed.grace);
             self.totals.clear();
         }
         self.totals.add(input);
@@ -61,6 +61,11 @@ impl Sliding {
             distinct::collect(self.series.begin(SET, &mut self.key).bytes(group).time(at), input);
         }
         Outcome::Added
+    }
+
+    /// It must run before a call returns.
+    pub fn finish(&mut self) {
+        self.closed.forget();
     }
 }
 

@@ -23,7 +23,7 @@ pub struct Timer<'a> {
 impl<'a> Timer<'a> {
     pub fn new(key: &'a [u8], at: i64, grace: i64, current: Option<Series>, layout: &'a Rc<Layout>) -> Self {
         let (series, kind, rest) = Series::parse(key);
-        let horizon = Horizon::load(grace, &mut Vec::new(), &mut Vec::new());
+        let horizon = Horizon::load(grace, state::time());
         Timer { key, at, series, kind, rest, horizon, layout: (current == Some(series)).then_some(layout) }
     }
 

@@ -90,7 +90,10 @@ impl Totals {
         self.epoch += u64::from(!self.distinct.is_empty());
         self.stats.fill(Stats::default());
         self.distinct.iter_mut().zip(0..).for_each(|(set, index)| *set = Set { count: 0, epoch: self.epoch, index });
-        self.picks.iter_mut().for_each(|pick| pick.value.clear());
+        for pick in &mut self.picks {
+            pick.at = 0;
+            pick.value.clear();
+        }
         self.top.clear();
     }
 
@@ -108,6 +111,12 @@ impl Totals {
     /// The size of the parts of records that the totals hold.
     pub fn kept_bytes(&self) -> usize {
         self.top.len() + self.picks.iter().map(|pick| pick.value.len()).sum::<usize>()
+    }
+
+    /// The memory for those parts.
+    #[inline(always)]
+    pub fn capacity(&self) -> usize {
+        self.top.capacity() + self.picks.iter().map(|pick| pick.value.capacity()).sum::<usize>()
     }
 
     pub fn has_too_many_ties(&self) -> bool {

@@ -36,6 +36,7 @@ extern crate alloc;
 #[cfg(any(feature = "std", not(target_arch = "wasm32")))]
 extern crate std;
 
+mod absorb;
 mod arena;
 mod batch;
 mod block;
@@ -48,6 +49,7 @@ pub mod table;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod testing;
 
+pub use absorb::Absorb;
 pub use batch::{Batch, Headers, Place, Record};
 pub use host::{config, log, metric_add, now, principal, random, Level};
 pub use output::{Emission, NewValue, Output, Part};
