@@ -96,8 +96,11 @@ func (s *flinkSide) measure(ctx context.Context, query, dir string) (_ sample, e
 	return s.run(ctx, job{
 		query: query, feed: f, broker: s.kafka.Address, pids: []int{s.kafka.Pid(), flink.Pid()},
 		caughtUp: func(ctx context.Context, written int) (bool, error) {
+			if err := flink.Check(); err != nil {
+				return false, errors.Join(errUnfinished, err)
+			}
 			committed, err := s.committed(ctx, query)
-			return committed == written, errors.Join(err, flink.Check())
+			return committed == written, err
 		},
 	})
 }

@@ -99,19 +99,36 @@ func (b *benchmark) main(ctx context.Context) (err error) {
 	return b.measureAll(ctx, flink)
 }
 
-// measureAll prints the table, also if measurements fail. A query that only Flink cannot finish is a result, and no error,
-// unless Flink finishes none. flink may be nil.
+// failures has the queries whose measurements have failed.
+type failures struct {
+	unfinished []string // by Flink, which is a result of the comparison
+	other      []string
+}
+
+func (f *failures) add(side, query string, err error) {
+	if side == "Flink" && errors.Is(err, errUnfinished) {
+		f.unfinished = append(f.unfinished, query)
+	} else {
+		f.other = append(f.other, query)
+	}
+}
+
+// check returns the error of a run with a number of queries. Flink must finish one of them.
+func (f *failures) check(queries int) error {
+	if len(f.other) > 0 || len(f.unfinished) == queries {
+		return fmt.Errorf("measurements failed: %s", strings.Join(slices.Concat(f.other, f.unfinished), ", "))
+	}
+	return nil
+}
+
+// measureAll prints the table, also if measurements fail. flink may be nil.
 func (b *benchmark) measureAll(ctx context.Context, flink *flinkSide) error {
 	var rows []row
-	var failed, unfinished []string // queries; only Flink can leave one unfinished
+	var failed failures
 	attempt := func(side, query string, run func(ctx context.Context, query, dir string) (sample, error)) *sample {
 		s, err := b.inDirectory(ctx, query, run)
 		if err != nil {
-			if side == "Flink" && !errors.Is(err, errUnverified) {
-				unfinished = append(unfinished, query)
-			} else {
-				failed = append(failed, query)
-			}
+			failed.add(side, query, err)
 			fmt.Fprintf(os.Stderr, "%s on %s failed: %v\n", query, side, err)
 			return nil
 		}
@@ -130,11 +147,11 @@ func (b *benchmark) measureAll(ctx context.Context, flink *flinkSide) error {
 	}
 	fmt.Printf("%d events after a warm-up of %d, at %d per second of event time, in %d partitions. Kafka %s, Flink checkpoints every %v. %s.\n\n%s",
 		b.events, b.warm, b.load.rate, b.partitions, thirdparty.KafkaVersion, b.checkpoint, measure.Machine(), table(rows, b.events))
-	if len(failed) > 0 || len(unfinished) == len(rows) {
-		return fmt.Errorf("measurements failed: %s", strings.Join(slices.Concat(failed, unfinished), ", "))
+	if err := failed.check(len(rows)); err != nil {
+		return err
 	}
-	if len(unfinished) > 0 {
-		fmt.Printf("\nFlink did not finish %s. The means cover the other queries.\n", strings.Join(unfinished, ", "))
+	if len(failed.unfinished) > 0 {
+		fmt.Printf("\nFlink did not finish %s. The means cover the other queries.\n", strings.Join(failed.unfinished, ", "))
 	}
 	return ctx.Err()
 }

@@ -17,7 +17,8 @@ import (
 	"github.com/wasmill/wasmill/tests/launch"
 )
 
-var errUnverified = errors.New("verify the result")
+// errUnfinished means that a query has stopped or run out of time before it had processed all events.
+var errUnfinished = errors.New("the query did not finish")
 
 // job is a query that is deployed on one side.
 type job struct {
@@ -65,7 +66,9 @@ func (b *benchmark) run(ctx context.Context, j job) (sample, error) {
 	})
 	work, working := errgroup.WithContext(ctx)
 	work.Go(func() error { return r.readUntil(working, func() (bool, error) { return r.got >= r.want, nil }) })
-	work.Go(func() error {
+	var processErr error
+	work.Go(func() (err error) {
+		defer func() { processErr = err }()
 		written, err := j.process(working, 0, b.warm, 0)
 		if err != nil {
 			return err
@@ -76,7 +79,9 @@ func (b *benchmark) run(ctx context.Context, j job) (sample, error) {
 		_, err = j.process(working, b.warm, b.load.events, written)
 		return err
 	})
-	err = work.Wait()
+	if err = work.Wait(); processErr != nil && ctx.Err() != nil { // later, the time limit means that rows are missing
+		err = errors.Join(errUnfinished, err)
+	}
 	after := j.used()
 	stopWatching()
 	if err = errors.Join(err, watchers.Wait()); err != nil {
@@ -86,10 +91,7 @@ func (b *benchmark) run(ctx context.Context, j job) (sample, error) {
 	if s.cpu <= 0 {
 		return s, errors.New("no CPU time was measured; use Linux and more events")
 	}
-	if err := r.verify(ctx, j.feed); err != nil {
-		return s, fmt.Errorf("%w: %w", errUnverified, err)
-	}
-	return s, nil
+	return s, r.verify(ctx, j.feed)
 }
 
 // process writes a range of events and waits until the job has processed them. It returns the records written so far.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +19,25 @@ func TestTable(t *testing.T) {
 	} {
 		if got := table(rows, 1000); !strings.Contains(got, want) {
 			t.Errorf("the table lacks %s:\n%s", want, got)
+		}
+	}
+}
+
+func TestOnlyAQueryThatFlinkCannotFinishIsAResult(t *testing.T) {
+	for _, c := range []struct {
+		side    string
+		err     error
+		queries int
+		fails   bool
+	}{
+		{"Flink", errUnfinished, 2, false},
+		{"Flink", errUnfinished, 1, true},
+		{"Flink", context.DeadlineExceeded, 2, true}, // while rows are missing
+		{"Wasmill", errUnfinished, 2, true},
+	} {
+		var f failures
+		if f.add(c.side, "q0", c.err); (f.check(c.queries) != nil) != c.fails {
+			t.Errorf("%+v: %v", c, f.check(c.queries))
 		}
 	}
 }
