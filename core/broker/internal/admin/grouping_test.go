@@ -65,15 +65,17 @@ func TestCountsByKeyDoNotContinueInOtherGroups(t *testing.T) {
 }
 
 func TestAHeldClusterRefusesToContinueCountsInOtherGroups(t *testing.T) {
-	s := newSandbox(t, brokertest.Start(t, broker.Options{HoldFormatVersion: metadata.ServicesVersion - 1}), "in", "out")
-	s.pushPlugin(t, "aggregate")
-	s.derive("in", "out", aggregateWith(`{"fields":[]}`))
-	spec := api.DerivationSpec{Topic: "in", Output: "out", Stages: []api.Stage{aggregateWith(`{"by":"value.user"}`)}}
-	_, _, err := s.PutDerivation(t.Context(), "out", spec, nil)
-	brokertest.WantError(t, err, errcode.UnsupportedVersion)
-	s.derive("in", "out", aggregateWith(`{"size":"1h"}`))
-	spec.Stages[0].ID = "users"
-	s.derive("in", "out", spec.Stages...)
+	for _, plainCount := range []string{`{}`, `{"fields":[]}`} {
+		s := newSandbox(t, brokertest.Start(t, broker.Options{HoldFormatVersion: metadata.ServicesVersion - 1}), "in", "out")
+		s.pushPlugin(t, "aggregate")
+		s.derive("in", "out", aggregateWith(plainCount))
+		spec := api.DerivationSpec{Topic: "in", Output: "out", Stages: []api.Stage{aggregateWith(`{"by":"value.user"}`)}}
+		_, _, err := s.PutDerivation(t.Context(), "out", spec, nil)
+		brokertest.WantError(t, err, errcode.UnsupportedVersion)
+		s.derive("in", "out", aggregateWith(`{"size":"1h"}`))
+		spec.Stages[0].ID = "users"
+		s.derive("in", "out", spec.Stages...)
+	}
 }
 
 func TestExistingDerivationKeepsItsGroupsUntilAReplay(t *testing.T) {
