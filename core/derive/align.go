@@ -12,8 +12,8 @@ import (
 	"github.com/wasmill/wasmill/core/transform"
 )
 
-// alignment keeps the heads of a derivation with several inputs close together in event time. The tail's state holds every
-// record from the watermark on, so an input that ran ahead would be stored whole.
+// alignment keeps the tasks of a derivation's heads close together in event time. The tail's state holds every
+// record from the watermark on, so a partition that ran ahead would be stored whole.
 //
 // After each stretchBytes of its source, a task waits until the others with a backlog, there or upstream, have reached the time that
 // it had at its previous check. It does not wait for a task that stands still with a backlog, which may be waiting for this one.
@@ -44,9 +44,12 @@ func aligns(step *metadata.Derivation, by *transform.Partitioning) bool {
 	return len(step.Inputs) > 0 && by.Shuffles() && by.UsesTime
 }
 
+// alignsWindows reports whether a step is the head of windows for which waiting delays no result.
+func alignsWindows(by *transform.Partitioning) bool { return by.Shuffles() && by.OnlyClosedWindows }
+
 // admits returns false, after a bounded time, while the task is ahead. cause is set if a user should know about the wait.
 func (a *alignment) admits(ctx context.Context, t *task, until time.Time) (open bool, cause string) {
-	if a.read < stretchBytes || !aligns(t.meta, t.pipeline.Partitioning()) {
+	if by := t.pipeline.Partitioning(); a.read < stretchBytes || !aligns(t.meta, by) && !alignsWindows(by) {
 		return true, ""
 	}
 	if a.seen == nil {

@@ -24,10 +24,10 @@ type backpressure struct {
 	records, bytes int64 // written since there last was room
 }
 
-// newBackpressure lowers the limit for the windows of several inputs. Stream time advances at the end of the shuffle topic, so
+// newBackpressure lowers the limit for stages that use stream time. That time advances at the end of the shuffle topic, so
 // their state has to hold all that is pending there. by is nil if the stages cannot be loaded.
 func newBackpressure(image *metadata.Image, d *metadata.Derivation, by *transform.Partitioning, limit int64) backpressure {
-	if s := d.Declared().Shuffle; s != nil && len(d.Inputs) > 0 && by != nil && by.UsesTime {
+	if s := d.Declared().Shuffle; s != nil && by != nil && by.UsesTime {
 		if topic := image.Topic(s.Topic()); topic != nil {
 			limit = min(limit, max(4, int64(topic.Partitions))*pendingPerPartition)
 		}

@@ -27,6 +27,7 @@ func TestRepartitioning(t *testing.T) {
 		"backlog of a replaced head": testBacklogOfReplacedHead, "head waits for the tail": testHeadWaitsForTail,
 		"windows downstream": testWindowsAfterShuffle, "account of split records": testAccountOfSplitRecords,
 		"parts in several partitions": testPartsInSeveralPartitions, "keys stay in place": testKeysStayInPlace,
+		"head of windows waits sooner": testHeadOfWindowsWaitsSooner, "leading partition waits": testLeadingPartitionWaits,
 	}
 	for seed := range uint64(3) {
 		tests[fmt.Sprint("kills, seed ", seed)] = func(t *testing.T, b *builtins) { testShuffleUnderKills(t, b, seed) }
@@ -236,27 +237,59 @@ func testWindowsAfterShuffle(t *testing.T, b *builtins) {
 	f.expectWindows("totals", "@0=2", "@60000=2")
 }
 
+var largeOrder = fmt.Appendf(nil, `{"shop":"a","note":%q}`, strings.Repeat("x", stretchBytes/2))
+
+// The windows of a partition that runs ahead would all stay open.
+func testLeadingPartitionWaits(t *testing.T, b *builtins) {
+	const records = 24
+	f := b.newFlow(t, map[string]int{"orders": 2, "totals": 1})
+	for n := range int64(records) {
+		f.at("orders", 0).produce(t, record.Record{Timestamp: epoch, Value: largeOrder})
+		f.at("orders", 1).produce(t, record.Record{Timestamp: epoch + (n+1)*60_000, Value: largeOrder})
+	}
+	f.apply(regroup("orders", "totals", 0, "value.shop", builtin("aggregate", `{"by":"value.shop","size":"1m"}`)))
+	f.awaitCaughtUp("totals")
+	topic, seen, ahead := f.image.Load().Derivation("totals").Shuffle.Topic(), 0, 0
+	for _, r := range slices.Concat(f.records(topic, 0), f.records(topic, 1)) {
+		if len(r.Value) >= len(largeOrder) && r.Timestamp == epoch {
+			seen++
+		} else if len(r.Value) >= len(largeOrder) && seen < records {
+			ahead++
+		}
+	}
+	if seen != records || ahead > records/2 {
+		t.Errorf("%d later records precede the last of %d in the first window", ahead, seen)
+	}
+}
+
 func testHeadWaitsForTail(t *testing.T, b *builtins) {
-	const records = 12
 	f := b.newFlow(t, map[string]int{"orders": 2, "totals": 1})
 	f.manager.shuffleBytes = stretchBytes
+	f.expectHeadToWait(`{"by":"value.shop"}`, 12)
+}
+
+func testHeadOfWindowsWaitsSooner(t *testing.T, b *builtins) {
+	b.newFlow(t, map[string]int{"orders": 2, "totals": 1}).expectHeadToWait(`{"by":"value.shop","size":"1m","emit":"updates"}`, 48)
+}
+
+// expectHeadToWait blocks the tail of an aggregate. The head must then hold back half of some large records.
+func (f *flow) expectHeadToWait(config string, records int64) {
 	f.gone["totals/0"] = errors.New("unreachable")
-	value := fmt.Appendf(nil, `{"shop":"a","note":%q}`, strings.Repeat("x", stretchBytes/2))
 	for range records {
-		f.at("orders", 0).produce(t, record.Record{Timestamp: epoch, Value: value})
+		f.at("orders", 0).produce(f.t, record.Record{Timestamp: epoch, Value: largeOrder})
 	}
-	f.apply(regroup("orders", "totals", 0, "value.shop", builtin("aggregate", `{"by":"value.shop"}`)))
-	for n := range int64(records) { // the other partition's small records give the first one time to run ahead
+	f.apply(regroup("orders", "totals", 0, "value.shop", builtin("aggregate", config)))
+	for n := range records { // the other partition's small records give the first one time to run ahead
 		f.order("orders", 1, "a", 0)
 		f.await("the record is forwarded", func() bool { return f.progress("totals")[1].NextOffset > n })
 	}
 	if next := f.progress("totals")[0].NextOffset; next > records/2 {
-		t.Errorf("the head has forwarded %d records", next)
+		f.t.Errorf("the head has forwarded %d records", next)
 	}
 	f.mu.Lock()
 	clear(f.gone)
 	f.mu.Unlock()
-	f.await("all records are counted", func() bool { return len(f.records("totals", 0)) == 2*records })
+	f.await("all records are counted", func() bool { return len(f.records("totals", 0)) == int(2*records) })
 }
 
 // testGroupsOfThePlugin compares the host's groups with the keys that aggregate gives its results.

@@ -42,6 +42,8 @@ type Partitioning struct {
 	CountsKeys, ComparesKeys bool
 	// KeepsPlaces and UsesTime are the results of those functions of package shuffle.
 	KeepsPlaces, UsesTime bool
+	// OnlyClosedWindows says that the first stateful stage emits nothing before stream time closes a window.
+	OnlyClosedWindows bool
 	// Orders and Merged are as in metadata.Grouping. BareTail says that the tail has no stages.
 	Orders, Merged, BareTail bool
 	ByPartition              bool  // stands for metadata.GroupByPartition
@@ -73,6 +75,9 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec, all steps) (_ *P
 	p.OwnState = slices.ContainsFunc(stages, func(s shuffle.Stage) bool { return s.Stateful && s.Plugin == "" })
 	p.KeepsPlaces = shuffle.KeepsPlaces(stages) && len(spec.Inputs) == 0
 	p.JoinSpan = all.joinSpan()
+	if i := slices.IndexFunc(stages, func(s shuffle.Stage) bool { return s.Stateful }); i >= 0 {
+		p.OnlyClosedWindows = all[i].timing(all[i].Config).OnlyTimers
+	}
 	if p.CountsKeys = shuffle.CountsKeys(stages); spec.Shuffle == nil {
 		return p, nil
 	}

@@ -11,7 +11,7 @@ import (
 // reuseInputsFor is reuseFor for Tracker.Inputs, whose callers stand still until the result changes.
 const reuseInputsFor = time.Millisecond
 
-// Input is one source partition of a derivation with several inputs.
+// Input is one source partition of a derivation's head.
 type Input struct {
 	Head      uint64
 	Partition int32

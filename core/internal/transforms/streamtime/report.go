@@ -58,7 +58,7 @@ type Report struct {
 	WaitingFor string // what their next timer waits for
 }
 
-// HeadTime returns the event time that a head of several inputs has reached.
+// HeadTime returns the event time that a head has reached.
 func (r Report) HeadTime() int64 {
 	if r.StreamTime > 0 {
 		return r.StreamTime

@@ -90,7 +90,7 @@ type Tracker struct {
 // tracked is what a tracker remembers of an upstream derivation.
 type tracked struct {
 	watermark    Watermark
-	inputs       []Input   // with Upstream.OneOfMany
+	inputs       []Input
 	began, ended time.Time // of the last request
 	visiting     bool      // routes can form cycles
 	barriers     map[int32]*barrier
@@ -239,12 +239,10 @@ func (t *Tracker) sampleLocked(ctx context.Context, of Upstream, u *tracked) Wat
 		default:
 			lane = ownLane(of, r)
 		}
-		if of.OneOfMany {
-			if r.StreamTime > 0 {
-				lane.Time = max(lane.Time, r.StreamTime)
-			}
-			u.inputs = append(u.inputs, t.input(of, r, lane, writers))
+		if of.OneOfMany && r.StreamTime > 0 {
+			lane.Time = max(lane.Time, r.StreamTime)
 		}
+		u.inputs = append(u.inputs, t.input(of, r, lane, writers))
 		timer := r.Timer
 		timer.Holder = laneName(of, number, "pending timer")
 		if lane = lane.boundedBy(timer); timer.Pending && of.Advances {
