@@ -56,6 +56,7 @@ type Table struct {
 	undo    undoLog
 
 	values, timers order
+	reads          ascent
 
 	stages map[string]*Stage
 	swept  string // where Sweep continues
@@ -100,7 +101,7 @@ func (t *Table) read(key []byte) []byte {
 			return value
 		}
 	}
-	value, err := t.base.Get(key)
+	value, err := t.reads.get(t.base, key)
 	t.fail(err)
 	return value
 }
@@ -255,6 +256,7 @@ func (t *Table) Checkpointed() {
 	t.dirty, t.changed, t.undo = nil, 0, undoLog{}
 	t.values.reset()
 	t.timers.reset()
+	t.reads = ascent{}
 }
 
 func (t *Table) forget(e *entry) {
