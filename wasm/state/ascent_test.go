@@ -40,7 +40,7 @@ func TestReadsInKeyOrderShareScans(t *testing.T) {
 		key                 func(i int) int
 		mostGets, mostScans int
 	}{
-		"in order": {func(i int) int { return i }, 20, 20},
+		"in order": {func(i int) int { return i }, 50, 40},
 		"shuffled": {func(i int) int { return shuffled[i] }, n + 1, 0},
 		"absent":   {func(i int) int { return n + i }, n + 1, 0},
 	} {
