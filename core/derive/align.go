@@ -44,12 +44,25 @@ func aligns(step *metadata.Derivation, by *transform.Partitioning) bool {
 	return len(step.Inputs) > 0 && by.Shuffles() && by.UsesTime
 }
 
-// alignsWindows reports whether a step is the head of windows for which waiting delays no result.
-func alignsWindows(by *transform.Partitioning) bool { return by.Shuffles() && by.OnlyClosedWindows }
+// alignsWindows reports whether a task's step is the head of windows that cannot close before the slowest partition has
+// caught up. A source that derivations fill has no such partition: its watermark is theirs.
+func alignsWindows(ctx context.Context, t *task) bool {
+	by := t.pipeline.Partitioning()
+	return by.Shuffles() && by.OnlyClosedWindows && !t.ticker.writers(ctx, t).Fed
+}
+
+// longestDelay grows with the number of partitions, because each waiting task looks at all of them.
+func longestDelay(t *task) time.Duration {
+	const least, perPartition = 20 * time.Millisecond, 250 * time.Microsecond
+	if source := t.Loader.Image().Topic(t.meta.Topic); source != nil {
+		return max(least, time.Duration(source.Partitions)*perPartition)
+	}
+	return least
+}
 
 // admits returns false, after a bounded time, while the task is ahead. cause is set if a user should know about the wait.
 func (a *alignment) admits(ctx context.Context, t *task, until time.Time) (open bool, cause string) {
-	if by := t.pipeline.Partitioning(); a.read < stretchBytes || !aligns(t.meta, by) && !alignsWindows(by) {
+	if a.read < stretchBytes || !aligns(t.meta, t.pipeline.Partitioning()) && !alignsWindows(ctx, t) {
 		return true, ""
 	}
 	if a.seen == nil {
@@ -60,7 +73,7 @@ func (a *alignment) admits(ctx context.Context, t *task, until time.Time) (open 
 	}
 	reached := streamtime.Report{Lane: t.lane.Lane, StreamTime: t.gate.lookahead.bound(t)}.HeadTime()
 	a.goal = min(a.goal, reached) // reading ahead may have found older records
-	for delays := backoff.New(time.Millisecond, 20*time.Millisecond); a.goal != streamtime.Unknown; {
+	for delays := backoff.New(time.Millisecond, longestDelay(t)); a.goal != streamtime.Unknown; {
 		ahead, holder := a.isAhead(ctx, t)
 		if !ahead {
 			break

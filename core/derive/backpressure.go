@@ -2,6 +2,7 @@ package derive
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"github.com/wasmill/wasmill/core/metadata"
@@ -37,12 +38,20 @@ func newBackpressure(image *metadata.Image, d *metadata.Derivation, by *transfor
 
 func (b *backpressure) note(bytes int) { b.records, b.bytes = b.records+1, b.bytes+int64(bytes) }
 
-// await returns when the shuffle topic has room, or the task no longer leads its source.
+// await returns when the shuffle topic has room, or the task no longer leads its source. It also returns once the tail has
+// read as many records as were pending at first: other tasks with smaller records could keep the topic full for good.
 func (b *backpressure) await(ctx context.Context, t *task) error {
-	if b.bytes < b.limit/checksPerLimit {
+	if b.bytes < b.limit/checksPerLimit || t.finishing() { // a deployment may hold the tail until the head has finished
 		return nil
 	}
-	for t.source.Leads() && b.full(ctx, t.ticker.graph, t.meta.Declared().Shuffle.ID) {
+	room, goal := b.limit/(b.bytes/b.records), int64(math.MaxInt64) // it takes all records to be as large as its own
+	for t.source.Leads() {
+		next, end, known := tailProgress(ctx, t.ticker.graph, t.meta.Declared().Shuffle.ID)
+		if known {
+			if goal = min(goal, end); end-next <= room || next >= goal {
+				break
+			}
+		}
 		select {
 		case <-time.After(roomCheckEvery):
 		case <-ctx.Done():
@@ -53,15 +62,15 @@ func (b *backpressure) await(ctx context.Context, t *task) error {
 	return nil
 }
 
-// full takes the pending records to be as large as the task's recent ones. It is true while a partition does not report.
-func (b *backpressure) full(ctx context.Context, g graph, tail uint64) bool {
+// tailProgress sums the positions and the ends of a tail's partitions. known is false while one of them does not report.
+func tailProgress(ctx context.Context, g graph, tail uint64) (next, end int64, known bool) {
 	of, exists := g.Upstream(tail)
 	if !exists {
-		return false
+		return 0, 0, true
 	}
-	reports, pending := g.Reports(ctx, of), int64(0)
+	reports := g.Reports(ctx, of)
 	for _, r := range reports {
-		pending += r.Inflow.End - r.Next
+		next, end = next+r.Next, end+r.Inflow.End
 	}
-	return len(reports) < int(of.Partitions) || pending > b.limit/(b.bytes/b.records)
+	return next, end, len(reports) >= int(of.Partitions)
 }
