@@ -44,17 +44,17 @@ func aligns(step *metadata.Derivation, by *transform.Partitioning) bool {
 	return len(step.Inputs) > 0 && by.Shuffles() && by.UsesTime
 }
 
-// alignsWindows reports whether a task's step is the head of windows that cannot close before the slowest partition has
-// caught up. A source that derivations fill has no such partition: its watermark is theirs.
-func alignsWindows(ctx context.Context, t *task) bool {
+// applies also accepts the head of one input, if its windows cannot close before the slowest partition has caught up. A source
+// that derivations fill has no such partition: its watermark is theirs.
+func (*alignment) applies(ctx context.Context, t *task) bool {
 	by := t.pipeline.Partitioning()
-	return by.Shuffles() && by.OnlyClosedWindows && !t.ticker.writers(ctx, t).Fed
+	return aligns(t.meta, by) || by.Shuffles() && by.OnlyClosedWindows && !t.ticker.writers(ctx, t).Fed
 }
 
-// longestDelay grows with the number of partitions, because each waiting task looks at all of them.
-func longestDelay(t *task) time.Duration {
+// longestDelay grows with the number of partitions, because each waiting task looks at all of them. source may be nil.
+func longestDelay(source *metadata.Topic) time.Duration {
 	const least, perPartition = 20 * time.Millisecond, 250 * time.Microsecond
-	if source := t.Loader.Image().Topic(t.meta.Topic); source != nil {
+	if source != nil {
 		return max(least, time.Duration(source.Partitions)*perPartition)
 	}
 	return least
@@ -62,7 +62,7 @@ func longestDelay(t *task) time.Duration {
 
 // admits returns false, after a bounded time, while the task is ahead. cause is set if a user should know about the wait.
 func (a *alignment) admits(ctx context.Context, t *task, until time.Time) (open bool, cause string) {
-	if a.read < stretchBytes || !aligns(t.meta, t.pipeline.Partitioning()) && !alignsWindows(ctx, t) {
+	if a.read < stretchBytes || !a.applies(ctx, t) {
 		return true, ""
 	}
 	if a.seen == nil {
@@ -73,7 +73,8 @@ func (a *alignment) admits(ctx context.Context, t *task, until time.Time) (open 
 	}
 	reached := streamtime.Report{Lane: t.lane.Lane, StreamTime: t.gate.lookahead.bound(t)}.HeadTime()
 	a.goal = min(a.goal, reached) // reading ahead may have found older records
-	for delays := backoff.New(time.Millisecond, longestDelay(t)); a.goal != streamtime.Unknown; {
+	delays := backoff.New(time.Millisecond, longestDelay(t.Loader.Image().Topic(t.meta.Topic)))
+	for a.goal != streamtime.Unknown {
 		ahead, holder := a.isAhead(ctx, t)
 		if !ahead {
 			break
