@@ -15,6 +15,23 @@ import (
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
+// partlyFaulty applies a hook only to the files of one directory. A hook that waits stops all files of its vfs.Faulty.
+type partlyFaulty struct {
+	vfs.FS
+	dir    string
+	faulty *vfs.Faulty
+}
+
+func (p partlyFaulty) of(name string) vfs.FS {
+	if strings.Contains(name, p.dir) {
+		return p.faulty
+	}
+	return p.FS
+}
+
+func (p partlyFaulty) Create(name string) (vfs.File, error) { return p.of(name).Create(name) }
+func (p partlyFaulty) Open(name string) (vfs.File, error)   { return p.of(name).Open(name) }
+
 // TestPutDerivationWaitsForItsBeginning: PUT of a derivation from the latest record is not answered before it is saved
 // where each partition begins. It can be repeated to wait for that.
 func TestPutDerivationWaitsForItsBeginning(t *testing.T) {
@@ -22,13 +39,13 @@ func TestPutDerivationWaitsForItsBeginning(t *testing.T) {
 	held := make(chan struct{})
 	release := sync.OnceFunc(func() { close(held) })
 	defer release()
-	fsys := vfs.NewFaulty(vfs.OS(), func(op vfs.Op) error {
-		if hold.Load() && op.Kind == vfs.OpWrite && strings.Contains(op.Name, "/source.1/1/") {
+	faulty := vfs.NewFaulty(vfs.OS(), func(op vfs.Op) error {
+		if hold.Load() && op.Kind == vfs.OpWrite {
 			<-held
 		}
 		return nil
 	})
-	b := brokertest.OpenWith(t, broker.Options{DataDir: t.TempDir(), FS: fsys})
+	b := brokertest.OpenWith(t, broker.Options{DataDir: t.TempDir(), FS: partlyFaulty{vfs.OS(), "/source.1/1/", faulty}})
 	brokertest.MakeTopic(t, b, "source", 2)
 	brokertest.MakeTopic(t, b, "derived", 1)
 	brokertest.Produce(t, b, "source", 1, "k before")
