@@ -28,7 +28,7 @@ func evenKeys(n int) (*Table, *countingBase) {
 	for i := 0; i < n; i += 2 {
 		base.mapBase[prefixOf("s", kindValue)+string(numbered(i))] = appendValue(nil, numbered(i), never)
 	}
-	return NewTable(base, Usage{}), base
+	return NewTable(base, Usage{Keys: int64(len(base.mapBase))}), base
 }
 
 func numbered(i int) []byte { return fmt.Appendf(nil, "%05d", i) }

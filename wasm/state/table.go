@@ -50,6 +50,8 @@ type Table struct {
 	last    *entry // of the last lookup: a write usually follows a read of the same key
 	held    int    // memory of entries and undo
 	limit   int    // of held
+	// complete says that the base was empty at first and no value has been evicted, so that a key without an entry is absent.
+	complete bool
 
 	changed int // bytes of the keys and values of dirty
 	dirty   []*entry
@@ -64,10 +66,17 @@ type Table struct {
 
 // NewTable returns a table without changes. A nil base makes a temporary table.
 func NewTable(base Base, usage Usage) *Table {
-	return &Table{
-		base: base, usage: usage, limit: defaultLimit, entries: map[string]*entry{}, stages: map[string]*Stage{},
+	t := &Table{
+		base: base, usage: usage, complete: base == nil || usage.Keys == 0, limit: defaultLimit, entries: map[string]*entry{}, stages: map[string]*Stage{},
 		values: order{kind: kindValue, sorted: newIndex()}, timers: order{kind: kindTimer, sorted: newIndex(), ahead: readAhead{eager: true}},
 	}
+	if t.complete && base != nil {
+		t.fail(base.Scan("", "\xff", func(_, _ []byte) bool {
+			t.complete = false
+			return false
+		}))
+	}
+	return t
 }
 
 // Err is the first failure to read the base. All results since then are void.
@@ -91,9 +100,9 @@ func (t *Table) fail(err error) {
 	}
 }
 
-// read returns a value without keeping it in memory.
+// read returns the value of a key without an entry, and does not keep it in memory.
 func (t *Table) read(key []byte) []byte {
-	if t.base == nil {
+	if t.complete {
 		return nil
 	}
 	for _, ahead := range [...]*readAhead{&t.values.ahead, &t.timers.ahead} {
@@ -117,6 +126,9 @@ func (t *Table) get(key []byte) []byte {
 	if e := t.find(key); e != nil {
 		return e.value
 	}
+	if t.complete {
+		return nil
+	}
 	value := t.read(key)
 	if t.held < t.limit+CheckpointBytes { // unlike changes, reads have no limit per call
 		t.keep(key, value)
@@ -135,10 +147,10 @@ func (t *Table) keep(key, value []byte) *entry {
 // set takes ownership of value. A nil value deletes.
 func (t *Table) set(key, value []byte) {
 	e := t.find(key)
-	if e == nil {
+	if e == nil && (value != nil || !t.complete) {
 		e = t.keep(key, t.read(key))
 	}
-	if value == nil && e.value == nil {
+	if e == nil || value == nil && e.value == nil {
 		return
 	}
 	if !e.dirty {
@@ -262,6 +274,7 @@ func (t *Table) Checkpointed() {
 func (t *Table) forget(e *entry) {
 	delete(t.entries, e.key)
 	t.held, t.last = t.held-entryBytes-len(e.key)-len(e.value), nil
+	t.complete = t.complete && (e.value == nil || t.base == nil)
 }
 
 // evict forgets the chosen entries, in random order, until the table holds at most size bytes. None may be dirty.

@@ -156,6 +156,7 @@ func TestTableMatchesModel(t *testing.T) {
 				table.Rollback(mark)
 				continue
 			case 1:
+				table.SetLimit(rapid.IntRange(0, 4000).Draw(t, "limit"))
 				checkpoint(t, table, base)
 			case 2:
 				checkpoint(t, table, base)
@@ -164,6 +165,25 @@ func TestTableMatchesModel(t *testing.T) {
 			models[name] = after
 		}
 	})
+}
+
+func TestTableWithAllValuesDoesNotReadItsBase(t *testing.T) {
+	base := &countingBase{mapBase: mapBase{}}
+	table := NewTable(base, Usage{})
+	s := table.Stage("s")
+	s.Put([]byte("a"), []byte("1"), 0)
+	maps.Insert(base.mapBase, table.Changes())
+	table.Checkpointed()
+	if _, found := s.Get([]byte("b")); found || base.gets > 0 {
+		t.Errorf("an absent key: found %t after %d reads", found, base.gets)
+	}
+	table.SetLimit(0)
+	table.Checkpointed()
+	for _, s := range []*Stage{s, NewTable(base, Usage{}).Stage("s")} { // the second has a wrong usage
+		if value, _ := s.Get([]byte("a")); string(value) != "1" {
+			t.Errorf("a value that is only in the base is %q", value)
+		}
+	}
 }
 
 func TestSweepFreesExpiredValues(t *testing.T) {
