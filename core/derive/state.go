@@ -28,6 +28,16 @@ const sweepFactor, sweepLeast = 2, 100
 // idleAfter is how long a source must be without records before an early checkpoint is written.
 const idleAfter = 50 * time.Millisecond
 
+// saveInterval grows with the changes of the state, because most keys of windows and joins change again or disappear
+// within seconds. table may be nil.
+func saveInterval(table *state.Table) time.Duration {
+	const changesPerStep, mostSteps = 2000, 5
+	if table == nil {
+		return saveEvery
+	}
+	return saveEvery * time.Duration(min(1+table.Changed()/changesPerStep, mostSteps))
+}
+
 // Changelogs finds the partitions that store the state of derivations.
 type Changelogs interface {
 	// Exists reports whether a derivation has a changelog.
@@ -265,13 +275,14 @@ func (s *stretch) withState(ctx context.Context) (_ context.Context, end func(ke
 	}
 	s.state, s.stateBefore = &pipeline.State{Table: s.table, Begin: s.begin, End: s.end, Held: s.plan.Held}, s.table.Usage().Bytes
 	s.state.NoCounters = s.Loader.Image().AgreedVersion() < metadata.InputsVersion
-	table := s.table
-	table.SetLimit(int(s.State.Store.Share()))
+	table, local := s.table, s.local.Load().copy
+	table.SetLimit(int(local.Share()))
 	return pipeline.WithState(ctx, s.state), func(keep bool) {
 		if !keep {
 			table.Rollback(0)
 		}
 		table.Commit()
+		local.NoteTable(table.Held())
 	}
 }
 

@@ -149,7 +149,7 @@ func (t *task) run(ctx context.Context) {
 		retry.Wait(ctx.Done())
 	}
 	if err := t.end(context.WithoutCancel(ctx)); err != nil && (t.source.Leads() || !ledElsewhere(err)) {
-		t.logger.Warn("cannot save the position of a derivation; its last second of work will be repeated", "error", err)
+		t.logger.Warn("cannot save the position of a derivation; its last seconds of work will be repeated", "error", err)
 	}
 }
 
@@ -208,7 +208,7 @@ func (t *task) attempt(ctx context.Context) error {
 			return err
 		}
 		t.publish()
-		if !moved && !t.moreArrives(ctx) || time.Since(t.savedAt) > saveEvery || t.stateFull() || t.answerLog.bytes > maxAnswerLogBytes {
+		if !moved && !t.moreArrives(ctx) || time.Since(t.savedAt) > saveInterval(t.table) || t.stateFull() || t.answerLog.bytes > maxAnswerLogBytes {
 			if err := t.saveAndTrim(ctx); err != nil {
 				return err
 			}

@@ -105,7 +105,7 @@ func TestIdleCopiesStayWithinTheBudget(t *testing.T) {
 	store.memory = 64 << 20
 	for range 8 {
 		table := state.NewTable(c, state.Usage{})
-		for n := range store.Share() / 8192 {
+		for n := range c.Share() / 8192 {
 			table.Stage("m").Put(fmt.Append(nil, n), make([]byte, 6000), 0)
 		}
 		saveCheckpoint(t, c, table)
@@ -118,6 +118,30 @@ func TestIdleCopiesStayWithinTheBudget(t *testing.T) {
 	if total == 0 || total > store.memory/4 {
 		t.Errorf("the buffers hold %d bytes of a budget of %d", total, store.memory/4)
 	}
+}
+
+func TestSmallCopiesLeaveTheirShares(t *testing.T) {
+	large := newCopy(t, vfs.NewMem())
+	large.store.memory = 64 << 20
+	other, err := large.store.NewCopy()
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect := func(step string, want ...int64) {
+		t.Helper()
+		if got := []int64{large.Share(), other.Share()}; !slices.Equal(got[:len(want)], want) {
+			t.Errorf("%s: the shares are %d, want %d", step, got, want)
+		}
+	}
+	expect("new", 8<<20, 8<<20)
+	other.NoteTable(minShare - 1)
+	expect("small", 16<<20-minShare, 8<<20)
+	other.NoteTable(minShare)
+	expect("grown", 8<<20, 8<<20)
+	other.NoteTable(0)
+	other.Drop()
+	other.NoteTable(0)
+	expect("dropped", 16<<20)
 }
 
 func TestShortLivedKeysDoNotReachTheDatabase(t *testing.T) {

@@ -14,6 +14,32 @@ type Copy struct {
 	filter atomic.Pointer[filter] // nil: the database may have any key
 	buffer atomic.Pointer[buffer]
 	size   atomic.Int64 // the buffer's part of Store.buffered
+	small  atomic.Bool  // it counts in Store.small
+
+	dropped atomic.Bool
+}
+
+// Share is the memory for the copy's state.Table. Its filter and its buffer share as much again. Small copies leave the rest
+// of their shares to the others.
+func (c *Copy) Share() int64 {
+	if c.small.Load() {
+		return c.store.share(0)
+	}
+	return c.store.share(c.store.small.Load())
+}
+
+// NoteTable records the memory that the copy's table holds.
+func (c *Copy) NoteTable(held int) {
+	c.setSmall(int64(held)+c.size.Load() < minShare && !c.dropped.Load())
+}
+
+func (c *Copy) setSmall(small bool) {
+	switch was := c.small.Swap(small); {
+	case small && !was:
+		c.store.small.Add(1)
+	case was && !small:
+		c.store.small.Add(-1)
+	}
 }
 
 func (c *Copy) key(key string) []byte {
@@ -63,7 +89,7 @@ func (c *Copy) scanStored(from, to string, visit func(key, value []byte) bool) e
 func (c *Copy) addToBuffer(ctx context.Context, list []change) error {
 	b := (*c.buffer.Load()).with(list, func(key string) bool { return c.mayBeStored([]byte(key)) })
 	c.buffer.Store(&b)
-	limit := c.store.Share()
+	limit := c.Share()
 	if c.countBuffer(b.bytes()) > c.store.memory/4 { // idle copies have kept buffers from a time with larger shares
 		limit = minShare
 	}
@@ -145,6 +171,8 @@ func (b *Batch) write(ctx context.Context) error {
 // Drop deletes the copy in the background. It must not be called concurrently with Store.Close.
 func (c *Copy) Drop() {
 	s := c.store
+	c.dropped.Store(true)
+	c.setSmall(false)
 	s.live.Add(-1)
 	c.countBuffer(0)
 	s.drops.Go(func() {

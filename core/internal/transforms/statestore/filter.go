@@ -62,7 +62,7 @@ func (f *filter) mayHave(key []byte) bool {
 // RefreshFilter speeds up the lookup of absent keys in a copy that has this many keys. It scans the copy each time the
 // number of keys that were added has doubled. It must not be called while a Batch is unapplied.
 func (c *Copy) RefreshFilter(ctx context.Context, keys int64) error {
-	share := c.store.Share()
+	share := c.Share()
 	if f := c.filter.Load(); f != nil && keys+f.deleted <= f.capacity && f.bytes() <= 2*share {
 		return nil
 	}

@@ -47,6 +47,7 @@ type Store struct {
 	dir    string
 	memory int64        // half for Pebble, a quarter for the filters and buffers and a quarter for the tables of all copies
 	live   atomic.Int64 // copies that were not dropped
+	small  atomic.Int64 // those of them that need less than minShare
 	disk   *patientFS
 	logger *slog.Logger
 	writer chan struct{} // held during a write
@@ -77,8 +78,10 @@ func newStore(fs vfs.FS, dir string, memory int64, logger *slog.Logger) *Store {
 	return &Store{dir: dir, memory: memory, disk: newPatientFS(fs), logger: logger, writer: make(chan struct{}, 1)}
 }
 
-// Share is the memory for the state.Table of one copy. Its filter and its buffer share as much again.
-func (s *Store) Share() int64 { return max(s.memory/4/max(s.live.Load(), 1), minShare) }
+// share divides the memory for tables among the copies, apart from some that need at most minShare.
+func (s *Store) share(small int64) int64 {
+	return max((s.memory/4-small*minShare)/max(s.live.Load()-small, 1), minShare)
+}
 
 // NewCopy returns an empty copy, which the caller must Drop.
 func (s *Store) NewCopy() (*Copy, error) {
