@@ -60,6 +60,7 @@ type tank struct {
 	left   api.MutableGlobal // nil until the instance has started
 
 	longAt time.Time // when the call becomes a long one
+	longBy int64     // or by how much fuel
 	given  int64     // what the module has used, and what the global has
 	host   int64     // what host functions have used
 	paid   int64     // of host, when the contexts were looked at last
@@ -71,13 +72,14 @@ type tank struct {
 	inTurn    bool          // the call is a long one, and it is its turn
 	turn      time.Time     // since when
 	yielded   time.Duration // to other threads: in this turn, and beyond their share of earlier ones
-	resumed   time.Time     // when the call began, or last let other goroutines run
+	resumed   time.Time     // when the call began, or other goroutines last had a chance to run
+	load      schedulerLoad
 }
 
 // fill begins a call that may use up to limit and ends with ctx.
 func (t *tank) fill(ctx context.Context, limit OutOfFuelError, now time.Time) {
 	t.ctx, t.limit, t.longAt, t.given, t.host, t.paid = ctx, limit, now.Add(longCallTime), 0, 0, 0
-	t.resumed, t.yielded = now, 0
+	t.resumed, t.yielded, t.longBy = now, 0, longCallFuel
 	t.give(limit.Limit, now)
 	t.left.Set(uint64(t.given))
 }
@@ -125,13 +127,15 @@ func (t *tank) goOn(used int64) {
 	case used >= t.limit.Limit:
 		limit := t.limit
 		panic(&limit)
-	case t.probation || used > longCallFuel || time.Since(t.longAt) > 0 || t.stack.of.stackBytes() > longCallBytes:
+	case t.probation || used > t.longBy || time.Since(t.longAt) > 0 || t.stack.of.stackBytes() > longCallBytes:
 		t.takeTurn()
 		t.giveWay()
 	case time.Since(t.resumed) < yieldEvery:
 		return
 	}
-	runtime.Gosched()
+	if !t.load.hasIdleProcessor() {
+		runtime.Gosched()
+	}
 	t.resumed = time.Now()
 }
 

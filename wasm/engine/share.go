@@ -2,6 +2,7 @@ package engine
 
 import (
 	"runtime"
+	"runtime/metrics"
 	"sync/atomic"
 	"time"
 
@@ -19,15 +20,16 @@ import (
 const (
 	stretch       = 100 * time.Microsecond // that a module should run for at a time
 	leastSlice    = 1000
-	longCallFuel  = 20_000_000 // what a call may use before it takes turns: good modules need less for half a megabyte
+	longCallFuel  = 20_000_000 // what a call may use before it takes turns
 	longCallTime  = 3 * time.Millisecond
 	longCallBytes = 1 << 20 // of the host's memory, for a stack or the tables of an instance: they take milliseconds to make
 	turnTime      = 10 * time.Millisecond
 
-	// A large input adds to longCallTime, so that the same records count as long in one call or in several.
+	// A large input adds to longCallTime and longCallFuel, so that the same records count as long in one call or in several.
+	inputFuelPerByte = 100
 	inputTimePerByte = 20 * time.Nanosecond
 	maxInputTime     = 10 * time.Millisecond
-	// yieldEvery is how often a short call lets other goroutines run. Each yield wakes a thread if a CPU is idle.
+	// yieldEvery is how often a short call lets other goroutines run.
 	yieldEvery = 500 * time.Microsecond
 )
 
@@ -53,12 +55,25 @@ func (p *pace) learn(fuel int64, took time.Duration) {
 	}
 }
 
+// schedulerLoad reads how many processors are in use. The zero value is ready to use.
+type schedulerLoad [3]metrics.Sample
+
+// hasIdleProcessor reports that a yield would only wake a thread, which is costly: no goroutine waits for a processor.
+func (l *schedulerLoad) hasIdleProcessor() bool {
+	running, runnable, processors := &l[0], &l[1], &l[2]
+	running.Name, runnable.Name = "/sched/goroutines/running:goroutines", "/sched/goroutines/runnable:goroutines"
+	processors.Name = "/sched/gomaxprocs:threads"
+	metrics.Read(l[:])
+	return runnable.Value.Uint64() == 0 && running.Value.Uint64() < processors.Value.Uint64()
+}
+
 // turns has room for the long calls that may run at a time.
 func newTurns() queue { return make(queue, max(runtime.GOMAXPROCS(0)-1, 1)) }
 
 // allowFor delays the moment at which a call with size bytes of input becomes a long one.
 func (t *tank) allowFor(size int) {
 	t.longAt = t.longAt.Add(min(time.Duration(size)*inputTimePerByte, maxInputTime))
+	t.longBy += int64(size) * inputFuelPerByte
 }
 
 // takeTurn waits until a long call may go on, with a panic when it need not any more. Who waits longest is next.
