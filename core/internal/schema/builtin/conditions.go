@@ -69,8 +69,13 @@ func ValueOperands(plugin, condition string) (operands []string) {
 	return operands
 }
 
+var presenceWord = regexp.MustCompile(`exists|null|has`)
+
 // testsOnlyPresence reports whether a condition only asks if an operand exists or is null.
 func testsOnlyPresence(condition, operand string) bool {
+	if !presenceWord.MatchString(condition) { // compiling a pattern is slow
+		return false
+	}
 	quoted := regexp.QuoteMeta(operand)
 	presence := regexp.MustCompile(quoted + `\s+exists\b|` + quoted + `\s*[=!]=\s*null\b|\bhas\(` + quoted + `\)`)
 	return strings.Contains(condition, operand) && !strings.Contains(presence.ReplaceAllString(condition, ""), operand)
