@@ -8,12 +8,9 @@ derivations:
     output: q11
     idle_timeout_ms: -1
     stages:
-      - module: compute
-        config:
-          value:
-            bidder: value.bidder
+      - {module: compute, config: {key: value.bidder, value: {}}}
       # In Flink, bids that are exactly ten seconds apart share a session.
-      - {module: aggregate, config: {by: value.bidder, gap: 10001ms}}
+      - {module: aggregate, config: {gap: 10001ms}}
       - module: compute
         config:
           value:

@@ -8,11 +8,8 @@ derivations:
     output: q12
     idle_timeout_ms: -1
     stages:
-      - module: compute
-        config:
-          value:
-            bidder: value.bidder
-      - {module: aggregate, config: {by: value.bidder, size: 10s}}
+      - {module: compute, config: {key: value.bidder, value: {}}}
+      - {module: aggregate, config: {size: 10s}}
       - module: compute
         config:
           value:

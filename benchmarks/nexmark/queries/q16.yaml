@@ -10,8 +10,8 @@ derivations:
     stages:
       - module: compute
         config:
+          key: value.channel
           value:
-            channel: value.channel
             date_time: value.date_time
             bidder: value.bidder
             bidder1: if(value.price < 10000, value.bidder)
@@ -23,7 +23,6 @@ derivations:
             auction3: if(value.price >= 1000000, value.auction)
       - module: aggregate
         config:
-          by: value.channel
           size: 1d
           fields: [bidder1, bidder2, bidder3]
           distinct: [bidder, bidder1, bidder2, bidder3, auction, auction1, auction2, auction3]

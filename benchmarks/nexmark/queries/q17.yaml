@@ -10,13 +10,13 @@ derivations:
     stages:
       - module: compute
         config:
+          key: value.auction
           value:
-            auction: value.auction
             price: value.price
             rank1: if(value.price < 10000, 1, 0)
             rank2: if(value.price >= 10000 and value.price < 1000000, 1, 0)
             rank3: if(value.price >= 1000000, 1, 0)
-      - {module: aggregate, config: {by: value.auction, size: 1d, fields: [price, rank1, rank2, rank3]}}
+      - {module: aggregate, config: {size: 1d, fields: [price, rank1, rank2, rank3]}}
       - module: compute
         config:
           value:

@@ -8,11 +8,8 @@ derivations:
     output: q5
     idle_timeout_ms: -1
     stages:
-      - module: compute
-        config:
-          value:
-            auction: value.auction
-      - {module: aggregate, config: {by: value.auction, size: 10s, advance: 2s, top_groups: 1, ties: true}}
+      - {module: compute, config: {key: value.auction, value: {}}}
+      - {module: aggregate, config: {size: 10s, advance: 2s, top_groups: 1, ties: true}}
       - module: compute
         config:
           value:
