@@ -8,6 +8,7 @@ import (
 	"hash/fnv"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -138,5 +139,31 @@ func TestAggregateContinuesDistinctValuesWithTheirOwnKeys(t *testing.T) {
 			}
 			h.expect(a)
 		})
+	}
+}
+
+// A tumbling window leaves new values pending. Other settings must count them.
+func TestAggregateCountsPendingValuesAfterAChange(t *testing.T) {
+	const before = `{"size":"1h","distinct":["a","b"]}`
+	for after, want := range map[string]string{
+		before: `"distinct":{"a":1000,"b":3}}`,
+		`{"size":"1h","distinct":["b","a"],"emit":"updates"}`: `"distinct":{"b":3,"a":1000}}`,
+		`{"size":"1h","distinct":["c","a"]}`:                  `"distinct":{"c":0,"a":1000},"partial":true}`,
+		`{"size":"1h","advance":"30m","distinct":["a"]}`:      `"distinct":{"a":1000}}`,
+	} {
+		p := newPartition(t, "aggregate")
+		p.configure(before)
+		for i := range 1500 {
+			p.process(record.Record{Key: []byte("g"), Value: fmt.Appendf(nil, `{"a":%d,"b":%d}`, (i+500)%1500*2/3, i%3)})
+		}
+		if stored, _ := p.state.Table.Stage("aggregate").Get([]byte("g@0/3600000")); stored[0] != 3 {
+			t.Fatalf("totals of version %d have no pending values", stored[0])
+		}
+		p.configure(after)
+		results := p.process(record.Record{Key: []byte("g"), Value: []byte(`{}`)})
+		results = append(results, p.process(record.Record{Key: []byte("h"), Timestamp: 7_200_000, Value: []byte(`{}`)})...)
+		if !slices.Contains(results, `g {"start":0,"end":3600000,"count":1501,`+want) {
+			t.Errorf("%s: got %q, want %s", after, results, want)
+		}
 	}
 }

@@ -69,7 +69,7 @@ var Exports = []Function{
 	{ExportProcess, signature([]ValueType{I32, I32}, I64), true},
 	{ExportInit, signature([]ValueType{I32, I32}, I32), false},
 	{ExportFields, signature(nil, I32), false},
-	{ExportAbsorb, signature([]ValueType{I32, I32}, I32), false},
+	{ExportBulk, signature([]ValueType{I32, I32}, I64), false},
 	{ExportOptionalMetrics, signature(nil), false},
 	{ExportPlainOutputs, signature(nil), false},
 	{ExportDecodedKeys, signature(nil), false},

@@ -21,7 +21,7 @@ type Input struct {
 	State         State   // of a stateful stage; else nil
 	Tables        Tables  // of a stage that reads lookup tables; else nil
 	Timer         bool    // the only record is a timer, whose key and timestamp are copied whatever the mask says
-	Times         []int64 // for ExportAbsorb, the stream time of each record; else nil
+	Times         []int64 // for ExportBulk, the stream time of each record; else nil
 }
 
 // Salt distinguishes calls with equal topic, partition, base timestamp and first offset, so that they get different

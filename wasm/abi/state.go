@@ -17,9 +17,9 @@ const (
 // host never calls it.
 const ExportPlainOutputs = "wasmill_plain_outputs_v1"
 
-// ExportAbsorb takes several records that only change the state of a stateful module. It is optional, and returns the index
-// of the first record that needs ExportProcess, or the number of records.
-const ExportAbsorb = "wasmill_absorb_v1"
+// ExportBulk is ExportProcess for several records of a stateful module. It is optional, and rejects the first record that
+// needs a call of its own.
+const ExportBulk = "wasmill_bulk_v1"
 
 // Limits of state. A call that exceeds one traps.
 const (

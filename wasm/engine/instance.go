@@ -24,7 +24,7 @@ type instance struct {
 	mod     api.Module
 	alloc   *function
 	process *function
-	absorb  *function // may be nil
+	bulk    *function // may be nil
 	mask    abi.Mask
 	used    bool      // it has had a batch
 	stack   [2]uint64 // parameters and results, so that calls allocate nothing
@@ -111,7 +111,7 @@ func (c *code) newInstance(s *sandbox) (in *instance, err error) {
 		left:      in.mod.ExportedGlobal(meter.ExportFuel).(api.MutableGlobal),
 	}
 	in.alloc, in.process = exported(in.mod, abi.ExportAlloc), exported(in.mod, abi.ExportProcess)
-	in.absorb = exported(in.mod, abi.ExportAbsorb)
+	in.bulk = exported(in.mod, abi.ExportBulk)
 	return in, nil
 }
 
@@ -196,36 +196,36 @@ func (in *instance) allocate(size int) (uint32, []byte, error) {
 	}
 }
 
-// begin prepares a call with size bytes of input, which call.end must follow.
-func (in *instance) begin(batch *abi.Input, size int) {
+// run gives one batch to the module and appends its checked actions to dst. The tank must have been filled.
+func (in *instance) run(batch *abi.Input, size int, limits abi.Limits, arena *abi.Arena, dst []abi.Action) ([]abi.Action, error) {
 	in.used = true
 	in.call.tank.allowFor(size)
 	in.call.begin(batch)
+	defer in.call.end()
+	actions, err := in.answer(batch, size, limits, arena, dst)
+	if err == nil && in.memory.denied() {
+		return dst, in.guestError("process", errDenied)
+	}
+	return actions, err
 }
 
-// pass calls a function with a batch, and leaves its result in stack. op names the function in errors.
-func (in *instance) pass(f *function, op string, batch *abi.Input, size int) error {
+// answer makes the call of run.
+func (in *instance) answer(batch *abi.Input, size int, limits abi.Limits, arena *abi.Arena, dst []abi.Action) ([]abi.Action, error) {
+	if in.call.command != nil {
+		return in.call.command.run(in, batch, limits, arena, dst)
+	}
+	f := in.process
+	if isBulk(batch) {
+		f, in.call.changed = in.bulk, abi.MaxStateCallBytes-bulkStateBytes
+	}
 	ptr, buf, err := in.allocate(size)
 	if err != nil {
-		return err
+		return dst, err
 	}
 	batch.Encode(buf, in.mask)
 	in.stack = [2]uint64{uint64(ptr), uint64(size)}
 	if err := in.enter(f, in.stack[:]); err != nil {
-		return in.guestError(op, err)
-	}
-	return nil
-}
-
-// run gives one batch to the module and appends its checked actions to dst. The tank must have been filled.
-func (in *instance) run(batch *abi.Input, size int, limits abi.Limits, arena *abi.Arena, dst []abi.Action) ([]abi.Action, error) {
-	in.begin(batch, size)
-	defer in.call.end()
-	if in.call.command != nil {
-		return in.call.command.run(in, batch, limits, arena, dst)
-	}
-	if err := in.pass(in.process, "process", batch, size); err != nil {
-		return dst, err
+		return dst, in.guestError("process", err)
 	}
 	mem := in.mod.Memory()
 	view, _ := mem.Read(0, mem.Size())

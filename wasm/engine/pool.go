@@ -239,27 +239,16 @@ func (p *Pool) Mask() abi.Mask { return p.mask }
 // the same batch. When the module fails, the error is a *GuestError and the instance is discarded; the caller repeats the
 // call with fewer records, if there were several.
 func (p *Pool) Process(ctx context.Context, in *abi.Input, use *Usage, arena *abi.Arena, dst []abi.Action) ([]abi.Action, error) {
-	size, err := in.Size(p.mask)
+	instance, size, err := p.prepare(ctx, in, use)
 	if err != nil {
 		return dst, err
-	}
-	instance, err := p.acquireFor(ctx, use)
-	if err != nil {
-		return dst, err
-	}
-	if use.Took == 0 {
-		p.code.probation.admit(ctx, instance)
 	}
 	// A batch that fails is repeated by the caller. One record is repeated here if earlier ones may have broken the instance.
 	for retry := len(in.Records) == 1 && instance.used; ; retry = false {
 		begin, c := time.Now(), instance.call
 		c.tank.fill(ctx, p.key.limits.next(use.Endless), begin)
 		c.notes.hold = len(in.Records) > 1 || retry || use.Trial != nil
-		before := len(dst)
 		dst, err = instance.run(in, size, p.limits, arena, dst)
-		if err == nil && instance.memory.denied() {
-			dst, err = dst[:before], instance.guestError("process", errDenied)
-		}
 		took := time.Since(begin)
 		use.add(c.tank.used(), took, err)
 		use.charge(&c.tank)
@@ -286,6 +275,19 @@ func (p *Pool) Process(ctx context.Context, in *abi.Input, use *Usage, arena *ab
 	}
 	p.release(nil)
 	return dst, err
+}
+
+// prepare returns an instance for a call, and the size of its input.
+func (p *Pool) prepare(ctx context.Context, in *abi.Input, use *Usage) (*instance, int, error) {
+	size, err := in.Size(p.mask)
+	if err != nil {
+		return nil, 0, err
+	}
+	instance, err := p.acquireFor(ctx, use)
+	if err == nil && use.Took == 0 {
+		p.code.probation.admit(ctx, instance)
+	}
+	return instance, size, err
 }
 
 // Search is Process for calls that look for the records of a batch on which the module fails. Most of them fail, and

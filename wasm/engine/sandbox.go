@@ -153,7 +153,6 @@ func (c *call) logLine(level slog.Level, line []byte) {
 
 // count adds to a sum of the module's own.
 func (c *call) count(name []byte, delta int64) {
-	c.needRecord()
 	if c.in != nil {
 		if state, ok := c.in.State.(interface{ Count([]byte, int64) }); ok {
 			state.Count(name, delta)

@@ -176,7 +176,7 @@ type stage struct {
 	stateful   bool
 	stateName  string
 	timerBytes int
-	absorbs    bool // see abi.ExportAbsorb
+	takesBulk  bool // see abi.ExportBulk
 	offers     sharedPace
 
 	tables     []string
@@ -288,7 +288,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 		label: s.label(), pool: pool, mask: pool.Mask(), policy: policy, dead: s.DeadLetterTopic, routable: routeCheck(in, s),
 		breaker: breaker{observer: pool.Observer(), module: s.label()}, log: failureLog{noReasons: noLog}, stateful: stateful,
 		plainOutputs: stateful && slices.Contains(m.Info().Exports, abi.ExportPlainOutputs),
-		absorbs:      stateful && m.Info().ABI == abi.Name && slices.Contains(m.Info().Exports, abi.ExportAbsorb),
+		takesBulk:    stateful && m.Info().ABI == abi.Name && slices.Contains(m.Info().Exports, abi.ExportBulk),
 		decodedKeys:  slices.Contains(m.Info().Exports, abi.ExportDecodedKeys),
 		inSourceTime: s.InSourceTime, timing: s.Timing, closesWindows: s.ClosesWindows,
 		plainKeys: s.PlainKeys, counters: s.Counters, pauseCode: s.PauseCode, timerBytes: cmp.Or(s.TimerBytes, maxTimerBytes),

@@ -68,7 +68,8 @@ type Result struct {
 	refused bool // some verdict is Rejected
 	arena   abi.Arena
 	actions []abi.Action
-	sets    [2]set // what one stage leaves for the next; stages use them alternately
+	offered []abi.Action // of the last offer
+	sets    [2]set       // what one stage leaves for the next; stages use them alternately
 	run     run
 	halves  *[2]half // of Split
 
@@ -121,6 +122,7 @@ func (r *Result) reset(records int, brief bool) {
 	clear(r.Own)
 	clear(r.Routed)
 	clear(r.actions)
+	clear(r.offered[:cap(r.offered)])
 	clear(r.Faults)
 	r.Faults = r.Faults[:0]
 	r.Kept, r.Verdicts, r.Own, r.Routed, r.actions = r.Kept[:0], r.Verdicts[:0], r.Own[:0], r.Routed[:0], r.actions[:0]

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/engine"
 )
@@ -350,6 +351,11 @@ func (r *run) record(i int, group []abi.Action) {
 		r.failBy(i, cause{outcome: OutcomeFailed, message: r.current.pool.MaskSecrets(why.Error())}, true)
 		return
 	}
+	r.follow(i, group, own)
+}
+
+// follow applies the actions that check has accepted.
+func (r *run) follow(i int, group []abi.Action, own *record.Record) {
 	r.outcome.In++
 	if own != nil {
 		r.outcome.Kept++

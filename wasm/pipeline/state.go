@@ -14,7 +14,7 @@ import (
 )
 
 // A stateful stage gets one record or timer per call. Its results then depend only on the state and the records, not on
-// how they were batched, and a failure needs no bisection: only that call's changes are undone. See absorber for
+// how they were batched, and a failure needs no bisection: only that call's changes are undone. See offerer for
 // the exception.
 
 const (
@@ -99,10 +99,10 @@ func (r *run) inRange(source int32) bool {
 type statefulRun struct {
 	*run
 	st       *state.Stage
-	one      set       // the input of a call
-	followed bool      // a later stage may use its bounds
-	passed   []bound   // of its outputs
-	absorber *absorber // nil if the stage makes no offers
+	one      set      // the input of a call
+	followed bool     // a later stage may use its bounds
+	passed   []bound  // of its outputs
+	offerer  *offerer // nil if the stage makes no offers
 
 	// For the source record at hand:
 	timerBytes int   // what the timers have produced
@@ -125,9 +125,9 @@ func (r *run) statefulCalls() error {
 		run: r, st: st, one: set{sources: []int32{-1}, intact: []bool{false}, timed: []bool{false}},
 		followed: r.current.timing.Known && r.current.stateName != names[len(names)-1],
 	}
-	if r.current.absorbs && r.in.Trial == nil && len(all.records) >= minOffer {
-		s.absorber = &absorber{stage: &s, input: &all, offerPace: r.current.offers.load()}
-		defer func() { r.current.offers.store(s.absorber.offerPace) }()
+	if r.current.takesBulk && r.in.Trial == nil && len(all.records) >= minOffer {
+		s.offerer = &offerer{stage: &s, input: &all, offerPace: r.current.offers.load()}
+		defer func() { r.current.offers.store(s.offerer.offerPace) }()
 	}
 	tick, idleTo := r.state.Tick, int64(math.MinInt64)
 	if tick != nil {
@@ -168,30 +168,23 @@ func (s *statefulRun) take(all *set, i int) error {
 	if err := s.followBounds(source); err != nil {
 		return err
 	}
-	absorbed := s.absorber.covers(i)
+	offered := s.offerer.covers(i)
 	s.one.records, s.one.intact[0] = all.records[i:i+1], all.intact == nil || all.intact[i]
 	s.one.timed[0], s.call.Timer = len(all.timed) > 0 && all.timed[i], false
 	s.enter(source)
 	var err error
-	if absorbed {
-		err = s.passAbsorbed()
-	} else {
+	switch {
+	case s.aborted != nil:
+		err = s.aborted
+	case offered:
+		err = s.offerer.pass(i)
+	default:
 		_, err = s.statefulCall(s.st)
 	}
 	if err != nil {
 		return err
 	}
 	return s.fireTimers()
-}
-
-// passAbsorbed is statefulCall for a record that an offer has already added to the state.
-func (s *statefulRun) passAbsorbed() error {
-	s.beginCall(s.st)
-	s.noteSuccess()
-	s.drop(0, 1)
-	s.nth++
-	s.raise(0, OutcomeAbsorbed)
-	return s.hold()
 }
 
 // followBounds advances the stage by the bounds that earlier stages have reached with the source records before end.

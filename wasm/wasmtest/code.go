@@ -67,6 +67,9 @@ func (c *Code) Store8(offset int) *Code { return c.memory(0x3a, 0, offset) }
 // Eq pushes a == b.
 func (c *Code) Eq() *Code { return c.op(0x46) }
 
+// Select pushes a if c is not 0, and else b.
+func (c *Code) Select() *Code { return c.op(0x1b) }
+
 // Eqz pushes a == 0.
 func (c *Code) Eqz() *Code { return c.op(0x45) }
 

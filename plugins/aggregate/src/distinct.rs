@@ -36,17 +36,6 @@ impl Member {
     pub fn text(&self) -> &[u8] {
         &self.bytes[ID_BYTES..self.length]
     }
-
-    /// A `text` of up to 16 bytes, followed by zeros.
-    #[inline(always)]
-    pub fn short_text(&self) -> Option<[u64; 2]> {
-        let mut r = Reader(&self.bytes[ID_BYTES..]);
-        (self.length <= ID_BYTES + 16).then(|| [u64::from_le_bytes(r.array()), u64::from_le_bytes(r.array())])
-    }
-
-    pub fn key(&self, scope: &[u8]) -> Vec<u8> {
-        [scope, &self.bytes[..self.length]].concat()
-    }
 }
 
 /// The id in the bytes of a `Member`.

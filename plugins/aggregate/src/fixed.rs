@@ -12,7 +12,7 @@ use crate::stamp::Stamp;
 use crate::totals::Totals;
 use crate::wire::Writer;
 use crate::{closed, digits, emit, keys, Outcome, CODE_REGROUPED, CODE_TOO_MANY_TIES};
-use json::{respelled_value, Spelling};
+use json::{respelled_value, Missing, Spelling};
 use std::rc::Rc;
 use wasmill::{state, Output};
 
@@ -39,9 +39,13 @@ struct Window {
 pub struct Fixed {
     hops: Option<Hops>,
     grace: i64,
-    pub updates: bool,
+    updates: bool,
+    /// No distinct value stays pending. In hopping windows, one record could otherwise store those of all its windows.
+    counts_at_once: bool,
     stamp: Stamp,
     open: Open<Window>,
+    /// A record of the call has missed a top list.
+    missed: bool,
     key: Vec<u8>,
     value: Vec<u8>,
 }
@@ -50,12 +54,23 @@ impl Fixed {
     pub fn new(by: &str, hops: Option<Hops>, grace: i64, updates: bool, layout: &Rc<Layout>) -> Self {
         let only_counts = hops.is_none() && layout.fields.is_empty() && layout.is_plain();
         let stamp = Stamp::new(by, hops.is_some() && updates, only_counts);
-        Fixed { hops, grace, updates, stamp, open: Open::new(layout), key: Vec::new(), value: Vec::new() }
+        let counts_at_once = updates || hops.is_none_or(|hops| hops.size > hops.advance);
+        Fixed {
+            hops,
+            grace,
+            updates,
+            counts_at_once,
+            stamp,
+            open: Open::new(layout),
+            missed: false,
+            key: Vec::new(),
+            value: Vec::new(),
+        }
     }
 
-    /// Without an output, the totals stay open until `finish`. Updates need one.
+    /// The totals stay open until `finish`.
     #[inline(always)]
-    pub fn add(&mut self, group: &[u8], spelling: Spelling, input: &Input, mut out: Option<&mut Output>) -> Outcome {
+    pub fn add(&mut self, group: &[u8], spelling: Spelling, input: &Input, out: &mut Output) -> Outcome {
         let Some(Hops { size, advance }) = self.hops else { return self.update(group, spelling, None, input, out) };
         let last = input.at - input.at.rem_euclid(advance);
         let (mut start, mut outcome) = (last, Outcome::Late(last + size));
@@ -64,7 +79,7 @@ impl Fixed {
         }
         while start <= last {
             if start + size + self.grace > input.now {
-                match self.update(group, spelling, Some((start, start + size)), input, out.as_deref_mut()) {
+                match self.update(group, spelling, Some((start, start + size)), input, out) {
                     Outcome::Added => outcome = Outcome::Added,
                     Outcome::Late(_) => (),
                     rejected => return rejected,
@@ -90,7 +105,7 @@ impl Fixed {
     /// Whether an earlier release has begun totals under a field's own spelling. Those continue.
     #[inline(never)]
     fn has_totals_as(&mut self, spelling: &[u8], bounds: Bounds) -> bool {
-        self.finish(None);
+        self.finish();
         self.set_key(spelling, bounds);
         if spelling.len() > MAX_GROUP || !state::get_into(&self.key, &mut self.value) {
             return false;
@@ -100,21 +115,14 @@ impl Fixed {
     }
 
     /// Adds the record to the group's totals in one window.
-    fn update(
-        &mut self,
-        group: &[u8],
-        spelling: Spelling,
-        bounds: Bounds,
-        input: &Input,
-        mut out: Option<&mut Output>,
-    ) -> Outcome {
+    fn update(&mut self, group: &[u8], spelling: Spelling, bounds: Bounds, input: &Input, out: &mut Output) -> Outcome {
         let group = match spelling {
             Spelling::Respelled(own) if self.has_totals_as(own, bounds) => own,
             _ => group,
         };
         let index = match self.open.find(group, start_of(bounds)) {
-            Some(index) => index,
-            None => match self.load(group, spelling, bounds, input.now, out.as_deref_mut()) {
+            Ok(index) => index,
+            Err(missing) => match self.load(missing, group, spelling, bounds, input.now, out) {
                 Ok(index) => index,
                 Err(outcome) => return outcome,
             },
@@ -122,18 +130,26 @@ impl Fixed {
         let entry = self.open.entry(index);
         if entry.totals.add(input) {
             if entry.totals.has_too_many_ties() {
-                self.open.close(|_| ());
+                self.open.close(|_, _| ());
                 return Outcome::Rejected(CODE_TOO_MANY_TIES, TOO_MANY_TIES);
             }
-            if !input.parts.distinct.is_empty() {
-                entry.totals.add_distinct(scope_of(&entry.key, &mut self.key), input, &mut self.value);
+            if entry.totals.has_sets() {
+                let scope = scope_of(&entry.key, &mut self.key);
+                entry.totals.add_distinct(scope, input);
+                if self.counts_at_once {
+                    entry.totals.settle(scope);
+                }
             }
             entry.changed = true;
-        } else if out.is_some() {
-            count_as_absorbed(&mut self.key);
+            if self.updates {
+                entry.totals.render(bounds, &mut self.value);
+                emit(group, &self.value, None, out);
+            }
+        } else {
+            self.missed = true;
         }
-        if out.is_some() || self.open.is_full(index) {
-            self.finish(out);
+        if self.open.is_full(index) {
+            self.finish();
         }
         Outcome::Added
     }
@@ -142,11 +158,12 @@ impl Fixed {
     #[inline(never)]
     fn load(
         &mut self,
+        missing: Missing,
         group: &[u8],
         spelling: Spelling,
         bounds: Bounds,
         now: i64,
-        out: Option<&mut Output>,
+        out: &mut Output,
     ) -> Result<usize, Outcome> {
         self.set_key(group, bounds);
         let origin = state::get_into(&self.key, &mut self.value).then(|| self.stamp.remove(&mut self.value));
@@ -154,10 +171,12 @@ impl Fixed {
             (Some(origin), Some((_, end))) if !origin.stamped => {
                 self.closed_through(Some(end), now); // the stamp is about to hide that the state is from release 0.3.0
             }
-            (Some(origin), Some(_)) if origin.other_by && !origin.emitted => match out.filter(|_| self.updates) {
-                Some(out) => emit(group, &self.result(bounds).0, None, out),
-                None => return Err(Outcome::Rejected(CODE_REGROUPED, REGROUPED)),
-            },
+            (Some(origin), Some(_)) if origin.other_by && !origin.emitted => {
+                if !self.updates {
+                    return Err(Outcome::Rejected(CODE_REGROUPED, REGROUPED));
+                }
+                emit(group, &self.result(&self.key, bounds).0, None, out);
+            }
             // The window closed under a shorter grace period.
             (None, Some((_, end))) if end <= now && end <= self.closed_through(None, now) => {
                 return Err(Outcome::Late(end))
@@ -165,7 +184,7 @@ impl Fixed {
             (None, Some((_, end))) => state::set_timer(&self.key, end + self.grace),
             _ => (),
         }
-        let index = self.open.add(group, start_of(bounds), &mut self.key);
+        let index = self.open.add(missing, group, start_of(bounds), &mut self.key);
         let entry = self.open.entry(index);
         match origin {
             Some(_) => entry.totals.read(&self.value),
@@ -186,24 +205,22 @@ impl Fixed {
     #[cold]
     fn closed_through(&mut self, old_window: Option<i64>, now: i64) -> i64 {
         let value = std::mem::take(&mut self.value);
-        self.finish(None);
-        self.value = value;
+        let key = std::mem::take(&mut self.key);
+        self.finish();
+        (self.key, self.value) = (key, value);
         closed::through(old_window, now)
     }
 
-    /// Stores the open totals, and emits their updates.
+    /// Stores the open totals.
     #[inline(never)]
-    pub fn finish(&mut self, out: Option<&mut Output>) {
-        let mut updates = out.filter(|_| self.updates);
-        self.open.close(|entry| {
-            let plain = entry.totals.is_plain();
-            if plain || updates.is_some() {
+    pub fn finish(&mut self) {
+        if std::mem::take(&mut self.missed) {
+            count_as_absorbed(&mut self.key);
+        }
+        self.open.close(|_, entry| {
+            if entry.totals.is_plain() {
                 entry.totals.render(entry.extra.bounds, &mut self.value);
-            }
-            if let Some(out) = &mut updates {
-                emit(entry.group(), &self.value, None, out);
-            }
-            if !plain {
+            } else {
                 self.value.clear();
                 entry.totals.encode(&mut self.value);
                 self.value.extend_from_slice(ENDING);
@@ -215,11 +232,12 @@ impl Fixed {
 
     /// The result of the stored totals in `value` under their own settings, and their distinct values.
     #[inline(never)]
-    fn result(&self, bounds: Bounds) -> (Vec<u8>, Values) {
+    fn result(&self, key: &[u8], bounds: Bounds) -> (Vec<u8>, Values) {
         if self.value.starts_with(b"{") {
             return (self.value.clone(), Values::default());
         }
-        let (totals, mut result) = (Totals::stored_like(&self.open.layout, &self.value), Vec::with_capacity(256));
+        let (mut totals, mut result) = (Totals::stored_like(&self.open.layout, &self.value), Vec::with_capacity(256));
+        totals.conclude(scope_of(key, &mut Vec::new()));
         totals.render(bounds, &mut result);
         (result, totals.values)
     }
@@ -232,7 +250,7 @@ impl Fixed {
         }
         if state::get_into(key, &mut self.value) {
             let emitted = self.stamp.remove(&mut self.value).emitted && self.updates;
-            let (result, values) = self.result(Some((start, end)));
+            let (result, values) = self.result(key, Some((start, end)));
             if !emitted {
                 emit(group, &result, Some(end), out);
             }

@@ -8,6 +8,7 @@ mod config;
 mod decimal;
 mod digits;
 mod distinct;
+mod entries;
 mod fixed;
 mod groups;
 mod horizon;
@@ -19,7 +20,6 @@ mod open;
 mod order;
 mod queue;
 mod ranking;
-mod recent;
 mod rendered;
 mod sessions;
 mod sets;
@@ -45,7 +45,7 @@ use sessions::Sessions;
 use sliding::Sliding;
 use std::rc::Rc;
 use timer::Timer;
-use wasmill::{state, Absorb, Emission, Output, Part, Record, Transform};
+use wasmill::{state, Bulk, Emission, Output, Part, Record, Transform};
 
 const CODE_UNUSABLE: u16 = 2;
 const CODE_LATE: u16 = 3;
@@ -134,7 +134,7 @@ impl Transform for Aggregate {
         }
         let Some(value) = r.value() else { return };
         let now = if self.is_windowed { state::time() } else { 0 };
-        let outcome = self.add(r, value, now, Some(out));
+        let outcome = self.add(r, value, now, out);
         self.finish();
         match outcome {
             Ok(Outcome::Added) => (),
@@ -145,23 +145,28 @@ impl Transform for Aggregate {
     }
 }
 
-impl Absorb for Aggregate {
-    fn absorb<'a>(&mut self, mut records: impl Iterator<Item = (Record<'a>, i64)>) -> Result<(), usize> {
-        if self.fixed.updates {
-            return Err(0);
+impl Bulk for Aggregate {
+    #[inline(always)]
+    fn take(&mut self, r: &Record, time: i64, out: &mut Output) -> bool {
+        let now = if self.is_windowed { time } else { 0 };
+        matches!(r.value().map(|value| self.add(r, value, now, out)), Some(Ok(Outcome::Added)))
+    }
+
+    #[inline(always)]
+    fn finish(&mut self) {
+        match &mut self.active {
+            Active::Fixed => self.fixed.finish(),
+            Active::Sessions(sessions) => sessions.finish(),
+            Active::Sliding(sliding) => sliding.finish(),
+            Active::Ranking(ranking) => ranking.finish(),
         }
-        let other = records.find(|(r, now)| {
-            !matches!(r.value().map(|value| self.add(r, value, *now, None)), Some(Ok(Outcome::Added)))
-        });
-        self.finish();
-        other.map_or(Ok(()), |(r, _)| Err(r.index()))
     }
 }
 
 impl Aggregate {
     /// `finish` must follow, to store the totals.
     #[inline(always)]
-    fn add(&mut self, r: &Record, value: &[u8], now: i64, out: Option<&mut Output>) -> Result<Outcome, Refusal> {
+    fn add(&mut self, r: &Record, value: &[u8], now: i64, out: &mut Output) -> Result<Outcome, Refusal> {
         let group = self.identity.spelled(r).map_err(|why| self.identity.explain(why))?;
         let (group, spelling) = group.unwrap_or((Default::default(), Spelling::Unchanged));
         if group.len() > self.max_group {
@@ -177,16 +182,6 @@ impl Aggregate {
             Active::Sliding(sliding) => sliding.add(&group, &input),
             Active::Ranking(ranking) => ranking.add(&group, &input),
         })
-    }
-
-    #[inline(always)]
-    fn finish(&mut self) {
-        match &mut self.active {
-            Active::Fixed => self.fixed.finish(None),
-            Active::Sessions(sessions) => sessions.finish(),
-            Active::Sliding(sliding) => sliding.finish(),
-            Active::Ranking(ranking) => ranking.finish(),
-        }
     }
 
     #[inline(never)]
@@ -218,4 +213,4 @@ fn emit(group: &[u8], value: &[u8], end: Option<i64>, out: &mut Output) {
 extern "C" fn wasmill_plain_outputs_v1() {}
 
 wasmill::transform!(Aggregate);
-wasmill::absorb!();
+wasmill::bulk!();

@@ -21,6 +21,7 @@ use crate::timer::Timer;
 use crate::totals::{self, Totals};
 use crate::wire::{self, Reader, Writer, FOREIGN};
 use crate::{emit, order, sets, Outcome};
+use json::Missing;
 use std::rc::Rc;
 use wasmill::{state, Output};
 
@@ -49,13 +50,14 @@ impl Ranking {
         if pane + size <= closed {
             return Outcome::Late(pane + size);
         }
-        let index = self.panes.find(group, pane).unwrap_or_else(|| self.load(group, pane, closed));
+        let index = self.panes.find(group, pane).unwrap_or_else(|missing| self.load(missing, group, pane, closed));
         let entry = self.panes.entry(index);
         entry.totals.add(input);
         entry.changed = true;
         if !input.parts.distinct.is_empty() {
             let scope = self.series.begin(SET, &mut self.key).time(pane).bytes(group);
-            entry.totals.add_distinct(scope, input, &mut self.value);
+            entry.totals.add_distinct(scope, input);
+            entry.totals.settle(scope);
         }
         if self.panes.is_full(index) {
             self.finish();
@@ -65,9 +67,9 @@ impl Ranking {
 
     /// Opens a group's totals in a pane.
     #[inline(always)]
-    fn load(&mut self, group: &[u8], pane: i64, closed: i64) -> usize {
+    fn load(&mut self, missing: Missing, group: &[u8], pane: i64, closed: i64) -> usize {
         self.series.begin(PANE, &mut self.key).time(pane).extend_from_slice(group);
-        let index = self.panes.add(group, pane, &mut self.key);
+        let index = self.panes.add(missing, group, pane, &mut self.key);
         let (entry, advance) = (self.panes.entry(index), self.series.advance);
         if state::get_into(&entry.key, &mut self.value) {
             entry.totals.read(&self.value);
@@ -84,7 +86,7 @@ impl Ranking {
     /// Stores the open totals. It must run before a call returns.
     #[inline(never)]
     pub fn finish(&mut self) {
-        self.panes.close(|entry| {
+        self.panes.close(|_, entry| {
             self.value.clear();
             entry.totals.encode(&mut self.value);
             state::put(&entry.key, &self.value);

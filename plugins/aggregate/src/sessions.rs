@@ -19,6 +19,7 @@ use crate::timer::Timer;
 use crate::totals::{self, Totals};
 use crate::wire::{self, Reader, Writer};
 use crate::{distinct, emit, Outcome};
+use json::Missing;
 use std::rc::Rc;
 use wasmill::{state, Output};
 
@@ -80,7 +81,7 @@ impl Sessions {
             return Outcome::Late(at + 1);
         }
         let start = at - at.rem_euclid(self.series.length);
-        let index = self.open.find(group, start).unwrap_or_else(|| self.load(group, start, at));
+        let index = self.open.find(group, start).unwrap_or_else(|missing| self.load(missing, group, start, at));
         let entry = self.open.entry(index);
         (entry.extra.first, entry.extra.last) = (entry.extra.first.min(at), entry.extra.last.max(at));
         entry.totals.add(input);
@@ -96,8 +97,9 @@ impl Sessions {
 
     /// Opens the cell for a record's timestamp.
     #[inline(always)]
-    fn load(&mut self, group: &[u8], start: i64, at: i64) -> usize {
-        let index = self.open.add(group, start, self.series.begin(CELL, &mut self.key).bytes(group).time(start));
+    fn load(&mut self, missing: Missing, group: &[u8], start: i64, at: i64) -> usize {
+        let key = self.series.begin(CELL, &mut self.key).bytes(group).time(start);
+        let index = self.open.add(missing, group, start, key);
         let entry = self.open.entry(index);
         entry.extra = Cell { first: at, last: at, max_length: self.max_length, ..Cell::default() };
         if state::get_into(&entry.key, &mut self.value) {
@@ -114,7 +116,7 @@ impl Sessions {
     /// Stores the open cells. It must run before a call returns.
     #[inline(never)]
     pub fn finish(&mut self) {
-        self.open.close(|entry| entry.extra.store(&entry.key, &entry.totals, &mut self.value));
+        self.open.close(|_, entry| entry.extra.store(&entry.key, &entry.totals, &mut self.value));
         self.closed.forget();
     }
 }

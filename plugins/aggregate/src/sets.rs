@@ -2,16 +2,17 @@
 //!
 //! All sets of the totals share one list of entries. An entry has a value, and a bit for each of eight sets. A short
 //! list is stored with the totals. A longer one is divided into *pages* by linear hashing, so it grows one page at a
-//! time and needs no index. docs/formats/state.md has the bytes.
+//! time and needs no index. New entries then wait with the totals, so that several share the read and the write of a page.
+//! docs/formats/state.md has the bytes.
 
 use crate::distinct::{self, Member};
+use crate::entries::{self, set_bits, Indexed};
 use crate::keys;
-use crate::recent::Recent;
+use crate::layout::Column;
 use crate::wire::{self, Reader, Writer};
 use wasmill::{bytes::equal, state};
 
-const MAX_INLINE: usize = 1024;
-/// The average size of a page, which each new value rewrites.
+/// The average size of a page, which new values rewrite.
 const PAGE_BYTES: u64 = 384;
 /// Only values whose hashes collide fill a page this far. Further ones get their own keys.
 const FULL_PAGE: usize = 8 << 10;
@@ -42,112 +43,157 @@ impl Set {
 
 #[derive(Default)]
 pub struct Values {
-    /// The entries, until there are pages.
-    inline: Vec<u8>,
+    /// All entries, until there are pages. Then the *pending* ones, which have not been compared with the pages and counted.
+    inline: Indexed,
     pages: u32,
-    /// The size of all entries.
+    /// The size of the entries that are not pending.
     bytes: u64,
     /// Some values have their own keys. In totals of version 1, all do.
     pub keyed: bool,
-    recent: Recent,
-    /// Buffers for an entry's id and a page's key.
+    /// The buffer for an entry's id.
     id: Vec<u8>,
-    key: Vec<u8>,
+}
+
+/// The sets that `Values` belong to.
+pub struct Sets<'a> {
+    pub scope: &'a [u8],
+    pub columns: &'a [Column],
+    pub all: &'a mut [Set],
+}
+
+impl Sets<'_> {
+    /// Counts a value in those sets with the given bits that lack its own key. It returns their bits, or else stores such keys.
+    #[inline(always)]
+    fn count(&mut self, id: &[u8], bits: u8, keyed: bool, store_keys: bool) -> u8 {
+        let mut text = Reader(id);
+        let (bank, mut counted) = (text.uint(), 0);
+        for (set, column) in self.all.iter_mut().zip(self.columns) {
+            if bits & set.bit() == 0 || set.bank() != bank {
+                continue;
+            }
+            let key = || [self.scope, &column.id.to_be_bytes(), text.0].concat();
+            if keyed && wire::get(&key()).is_some_and(|stored| Reader(&stored).uint() == set.epoch) {
+                continue;
+            }
+            set.count += 1;
+            if store_keys {
+                state::put(&key(), Vec::new().uint(set.epoch));
+            } else {
+                counted |= set.bit();
+            }
+        }
+        counted
+    }
 }
 
 impl Values {
     #[inline(always)]
     pub fn clear(&mut self) {
         self.inline.clear();
-        self.recent.clear();
         (self.pages, self.bytes, self.keyed) = (0, 0, false);
     }
 
     pub fn encode(&self, to: &mut Vec<u8>) {
-        to.uint(self.keyed.into()).uint(self.pages.into()).uint(self.bytes).bytes(&self.inline);
+        to.uint(self.keyed.into()).uint(self.pages.into()).uint(self.bytes).bytes(&self.inline.list);
     }
 
     pub fn decode(&mut self, r: &mut Reader) {
         (self.keyed, self.pages, self.bytes) = (r.flag(), r.uint() as u32, r.uint());
-        r.bytes().clone_into(&mut self.inline);
-        self.recent.clear();
+        self.inline.clear();
+        self.inline.list.extend_from_slice(r.bytes());
     }
 
-    /// Adds values, each with the index of its set, and counts the new ones. The content of `page` is replaced.
-    pub fn add(&mut self, scope: &[u8], mut members: &[(usize, Member)], sets: &mut [Set], page: &mut Vec<u8>) {
-        while let [(i, first), others @ ..] = members {
-            let bank = sets[*i].bank();
-            let shares = |(i, other): &&(usize, Member)| sets[*i].bank() == bank && equal(other.text(), first.text());
-            let (same, rest) = members.split_at(1 + others.iter().take_while(shares).count());
-            let bits = same.iter().fold(0, |bits, (i, _)| bits | sets[*i].bit());
-            if self.pages == 0 || !self.recent.repeats(first, bank, bits) {
-                self.id.clear();
-                self.id.uint(bank).extend_from_slice(first.text());
-                self.add_entry(scope, same, sets, page);
-            }
-            members = rest;
-        }
-        self.grow(scope, page);
-    }
-
-    /// Adds the value in `id` to the sets of the members.
     #[inline(always)]
-    fn add_entry(&mut self, scope: &[u8], members: &[(usize, Member)], sets: &mut [Set], page: &mut Vec<u8>) {
-        if self.pages > 0 {
-            // A page that has never had an entry is not stored.
-            state::get_into(page_key(scope, page_of(&self.id, self.pages), &mut self.key), page);
-        }
-        let list = if self.pages > 0 { page } else { &mut self.inline };
-        let place = find(list, &self.id);
-        let (old, full) = (place.map_or(0, |at| list[at]), place.is_none() && list.len() >= FULL_PAGE);
-        let mut bits = old;
-        for (i, member) in members {
-            let set = &mut sets[*i];
-            if bits & set.bit() != 0 || self.keyed && has_key(scope, member, set.epoch) {
-                continue;
+    pub fn has_pending(&self) -> bool {
+        self.pages > 0 && !self.inline.list.is_empty()
+    }
+
+    /// Adds values, each with the index of its set. Some may remain pending.
+    pub fn add(&mut self, sets: &mut Sets, mut members: &[(usize, Member)]) {
+        let mut id = std::mem::take(&mut self.id);
+        while let [(i, first), others @ ..] = members {
+            let (bank, mut bits) = (sets.all[*i].bank(), sets.all[*i].bit());
+            members = others;
+            while let [(i, other), others @ ..] = members {
+                if sets.all[*i].bank() != bank || !equal(other.text(), first.text()) {
+                    break;
+                }
+                (bits, members) = (bits | sets.all[*i].bit(), others);
             }
-            set.count += 1;
-            if full {
-                state::put(&member.key(scope), Vec::new().uint(set.epoch));
-                self.keyed = true;
+            id.clear();
+            id.uint(bank).extend_from_slice(first.text());
+            let (place, list) = (self.inline.find(&id), &mut self.inline.list);
+            if self.pages == 0 {
+                bits = sets.count(&id, bits & !place.map_or(0, |at| list[at]), self.keyed, false);
+                self.bytes += set_bits(list, place, &id, bits);
             } else {
-                bits |= set.bit();
+                set_bits(list, place, &id, bits);
+            }
+            if self.inline.is_full() {
+                self.empty_inline(sets);
             }
         }
-        match place {
-            _ if bits == old => return,
-            Some(at) => list[at] = bits,
-            None => {
-                list.bytes(&self.id).push(bits);
-                self.bytes += self.id.len() as u64 + 2;
-            }
-        }
-        if self.pages > 0 {
-            state::put(&self.key, list);
-        } else if list.len() > MAX_INLINE {
-            state::put(page_key(scope, 0, &mut self.key), list);
-            list.clear();
+        self.id = id;
+    }
+
+    #[inline(never)]
+    fn empty_inline(&mut self, sets: &mut Sets) {
+        if self.pages == 0 {
+            state::put(page_key(sets.scope, 0, &mut Vec::new()), &self.inline.list);
+            self.inline.clear();
             self.pages = 1;
-            self.grow(scope, &mut Vec::new());
+        }
+        self.settle(sets, true);
+    }
+
+    /// Counts the pending entries. Unless it `stores` them, the values must not be used again.
+    #[inline(never)]
+    pub fn settle(&mut self, sets: &mut Sets, stores: bool) {
+        let mut pending = Vec::with_capacity(self.inline.list.len() / 4);
+        for (start, id, _) in entries::all(&self.inline.list) {
+            pending.push(u64::from(page_of(id, self.pages)) << 32 | start as u64);
+        }
+        pending.sort_unstable();
+        let (mut key, mut page) =
+            (Vec::with_capacity(sets.scope.len() + 8), Vec::with_capacity(4 * PAGE_BYTES as usize));
+        for same_page in pending.chunk_by(|a, b| a >> 32 == b >> 32) {
+            // A page that has never had an entry is not stored.
+            state::get_into(page_key(sets.scope, (same_page[0] >> 32) as u32, &mut key), &mut page);
+            let mut changed = false;
+            for &entry in same_page {
+                let (id, bits) = entries::at(&self.inline.list, entry as u32 as usize);
+                let place = entries::find(&page, id);
+                let (new, full) = (bits & !place.map_or(0, |at| page[at]), place.is_none() && page.len() >= FULL_PAGE);
+                if new != 0 {
+                    let counted = sets.count(id, new, self.keyed, full && stores);
+                    self.bytes += set_bits(&mut page, place, id, counted);
+                    (self.keyed, changed) = (self.keyed || full && stores, changed || counted != 0);
+                }
+            }
+            if changed && stores {
+                state::put(&key, &page);
+            }
+        }
+        self.inline.clear();
+        if stores {
+            self.grow(sets.scope, &mut key, &mut page);
         }
     }
 
     /// Adds pages until they have the average size. Each takes about half of the entries of an earlier one.
     #[inline(always)]
-    fn grow(&mut self, scope: &[u8], page: &mut Vec<u8>) {
-        while self.pages > 0 && self.bytes > u64::from(self.pages) * PAGE_BYTES {
+    fn grow(&mut self, scope: &[u8], key: &mut Vec<u8>, page: &mut Vec<u8>) {
+        while self.bytes > u64::from(self.pages) * PAGE_BYTES {
             let new = self.pages;
             self.pages += 1;
-            state::get_into(page_key(scope, new ^ 1 << new.ilog2(), &mut self.key), page);
+            state::get_into(page_key(scope, new ^ 1 << new.ilog2(), key), page);
             let (mut kept, mut moved) = (Vec::with_capacity(page.len()), Vec::with_capacity(page.len()));
-            let mut r = Reader(page);
-            while !r.0.is_empty() {
-                let (id, [bits]) = (r.bytes(), r.array());
+            for (_, id, bits) in entries::all(page) {
                 if page_of(id, self.pages) == new { &mut moved } else { &mut kept }.bytes(id).push(bits);
             }
             if !moved.is_empty() {
-                state::put(&self.key, &kept);
-                state::put(page_key(scope, new, &mut self.key), &moved);
+                state::put(key, &kept);
+                state::put(page_key(scope, new, key), &moved);
             }
         }
     }
@@ -172,20 +218,6 @@ pub fn delete_all(prefix: &[u8], at: i64) {
     distinct::sweep(prefix, at);
 }
 
-/// The offset of the bits of the entry with an id.
-#[inline(always)]
-fn find(list: &[u8], id: &[u8]) -> Option<usize> {
-    let (mut at, last) = (0, id[id.len() - 1]);
-    while let Some(&length) = list.get(at) {
-        let end = at + 1 + usize::from(length);
-        if list[end - 1] == last && equal(&list[at + 1..end], id) {
-            return Some(end);
-        }
-        at = end + 1;
-    }
-    None
-}
-
 /// The hash omits the last byte, so that consecutive ids change the same page.
 fn page_of(id: &[u8], pages: u32) -> u32 {
     let hash = keys::hash(&id[..id.len() - 1]);
@@ -204,9 +236,4 @@ fn pages_of<'a>(scope: &[u8], key: &'a mut Vec<u8>) -> &'a mut Vec<u8> {
 fn page_key<'a>(scope: &[u8], page: u32, key: &'a mut Vec<u8>) -> &'a [u8] {
     pages_of(scope, key).extend_from_slice(&page.to_be_bytes());
     key
-}
-
-#[inline(never)]
-fn has_key(scope: &[u8], member: &Member, epoch: u64) -> bool {
-    wire::get(&member.key(scope)).is_some_and(|stored| Reader(&stored).uint() == epoch)
 }

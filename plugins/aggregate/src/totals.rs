@@ -3,7 +3,7 @@
 use crate::input::Input;
 use crate::layout::{Column, Layout, Measure};
 use crate::rendered::Rendered;
-use crate::sets::{Set, Values};
+use crate::sets::{Set, Sets, Values};
 use crate::stats::{each, Stats};
 use crate::sum::Sum;
 use crate::wire::{Reader, Writer, FOREIGN};
@@ -13,6 +13,8 @@ use wasmill::bytes::equal;
 
 /// The first byte of encoded totals. Totals that are stored as their result begin with a brace.
 const VERSION: u8 = 2;
+/// Totals with pending distinct values have this version, so that earlier plugins do not overlook those.
+const PENDING_VERSION: u8 = 3;
 /// Totals of this version have no `Values`.
 const KEYED_VERSION: u8 = 1;
 
@@ -142,9 +144,28 @@ impl Totals {
         true
     }
 
-    /// Adds a record's values to the set in a scope, and counts the new ones.
-    pub fn add_distinct(&mut self, scope: &[u8], input: &Input, buffer: &mut Vec<u8>) {
-        self.values.add(scope, &input.parts.distinct, &mut self.distinct, buffer);
+    /// Adds a record's values to the sets in a scope. `settle` or `conclude` must precede any use of their counts.
+    pub fn add_distinct(&mut self, scope: &[u8], input: &Input) {
+        let mut sets = Sets { scope, columns: &self.layout.distinct, all: &mut self.distinct };
+        self.values.add(&mut sets, &input.parts.distinct);
+    }
+
+    /// Counts and stores the pending distinct values.
+    #[inline(always)]
+    pub fn settle(&mut self, scope: &[u8]) {
+        self.count_pending(scope, true);
+    }
+
+    /// Is `settle` for totals that are not stored again.
+    pub fn conclude(&mut self, scope: &[u8]) {
+        self.count_pending(scope, false);
+    }
+
+    #[inline(always)]
+    fn count_pending(&mut self, scope: &[u8], stores: bool) {
+        if self.values.has_pending() {
+            self.values.settle(&mut Sets { scope, columns: &self.layout.distinct, all: &mut self.distinct }, stores);
+        }
     }
 
     /// Counts distinct values of the column with an id, if the layout still has it.
@@ -181,7 +202,7 @@ impl Totals {
     }
 
     pub fn encode(&self, to: &mut Vec<u8>) {
-        to.push(VERSION);
+        to.push(if self.values.has_pending() { PENDING_VERSION } else { VERSION });
         to.bytes(&self.layout.text).uint(self.count).uints([self.partial.into(), self.epoch]);
         self.stats.iter().for_each(|stats| stats.encode(to));
         for set in &self.distinct {
@@ -201,7 +222,7 @@ impl Totals {
     pub fn read(&mut self, stored: &[u8]) {
         match stored {
             [b'{', ..] => self.parse(stored),
-            [VERSION | KEYED_VERSION, rest @ ..] => self.decode(stored, Reader(rest)),
+            [VERSION | PENDING_VERSION | KEYED_VERSION, rest @ ..] => self.decode(stored, Reader(rest)),
             _ => panic!("{FOREIGN}"),
         }
     }

@@ -6,8 +6,6 @@ use wasmill::{bytes::find, Record};
 
 pub struct Input {
     pub topic: String,
-    /// The quoted topic and a colon.
-    pub member: Vec<u8>,
     identity: Identity,
 }
 
@@ -17,10 +15,7 @@ impl Input {
         let topic = settings.string("topic")?.unwrap_or_default();
         let identity = Identity::new(&mut settings)?;
         settings.finish()?;
-        let mut member = Vec::new();
-        json::quote(topic.as_bytes(), &mut member);
-        member.push(b':');
-        Ok(Input { topic, member, identity })
+        Ok(Input { topic, identity })
     }
 
     /// The name of the key in messages.

@@ -5,6 +5,7 @@
 
 mod config;
 mod input;
+mod results;
 mod run;
 mod search;
 mod store;
@@ -12,11 +13,12 @@ mod timer;
 
 use config::{Config, Late};
 use json::OnInvalid;
+use results::Results;
 use run::{Member, Position, Status};
 use search::{Cursor, Found, Search};
 use store::{Horizon, Id, Store, MAX_JOIN_KEY, MAX_VALUE};
 use timer::Timer;
-use wasmill::{bytes::equal, metric_add, state, Emission, Output, Part, Record, Transform};
+use wasmill::{bytes::equal, metric_add, state, Bulk, Output, Part, Record, Transform};
 
 const CODE_UNUSABLE: u16 = 2;
 const CODE_LATE: u16 = 3;
@@ -33,6 +35,12 @@ const AT_ONCE: i64 = 0;
 struct Join {
     config: Config,
     store: Store,
+    results: Results,
+    found: Found,
+    /// For each run in `found`, whether a partner in it has had its first match.
+    changed: Vec<bool>,
+    /// Added to the metric "matched" in `finish`.
+    matched: i64,
     buffer: Vec<u8>,
 }
 
@@ -40,26 +48,44 @@ impl Transform for Join {
     const FIELDS: u32 = wasmill::KEY | wasmill::VALUE | wasmill::TIMESTAMP;
 
     fn new(config: &str) -> Result<Self, String> {
-        Ok(Join { config: Config::new(config)?, store: Store::default(), buffer: Vec::new() })
+        let (store, found, changed, buffer) = Default::default();
+        let config = Config::new(config)?;
+        Ok(Join { results: Results::new(&config.inputs), config, store, found, changed, matched: 0, buffer })
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
         if r.is_timer() {
-            return match Timer::read(r.key().unwrap_or_default()) {
+            match Timer::read(r.key().unwrap_or_default()) {
                 (Timer::Close, id) => self.close(id, r.timestamp(), out),
                 (Timer::Remove, id) => self.remove(id, r.timestamp(), out),
                 (Timer::Search(cursor), id) => self.resume(id, cursor, out),
-            };
-        }
-        let Some(value) = r.value() else { return };
-        if let Err((code, why)) = self.accept(r, value, out) {
+            }
+        } else if let Some(Err((code, why))) = r.value().map(|value| self.accept(r, value, state::time(), out)) {
             self.config.on_invalid.refuse(code, &why, out);
+        }
+        self.finish();
+    }
+}
+
+impl Bulk for Join {
+    fn take(&mut self, r: &Record, time: i64, out: &mut Output) -> bool {
+        if self.store.is_full() {
+            self.store.finish();
+        }
+        matches!(r.value().map(|value| self.accept(r, value, time, out)), Some(Ok(true)))
+    }
+
+    fn finish(&mut self) {
+        self.store.finish();
+        if self.matched > 0 {
+            metric_add("matched", std::mem::take(&mut self.matched));
         }
     }
 }
 
 impl Join {
-    fn accept(&mut self, r: &Record, value: &[u8], out: &mut Output) -> Result<(), (u16, String)> {
+    /// Reports whether the record is stored and its search is complete.
+    fn accept(&mut self, r: &Record, value: &[u8], now: i64, out: &mut Output) -> Result<bool, (u16, String)> {
         let side = self.config.inputs.iter().position(|input| equal(input.topic.as_bytes(), r.batch.topic()));
         let side = side.expect("the record is from neither input");
         let key = self.config.inputs[side].key(r, value)?;
@@ -72,7 +98,7 @@ impl Join {
         }
         let Some(key) = key else {
             self.refuse_keyless(side, value, at, out);
-            return Ok(());
+            return Ok(false);
         };
         if key.len() > MAX_JOIN_KEY || value.len() > MAX_VALUE {
             let why = format!("the join key is longer than {MAX_JOIN_KEY} bytes, or the value than {MAX_VALUE}");
@@ -80,11 +106,9 @@ impl Join {
         }
         let offset = r.offset().unwrap_or(r.index() as i64);
         let id = Id { key: &key, side, position: Position { at, offset } };
-        match self.lateness(id) {
-            Some(why) => self.refuse_late(why, out),
-            None => self.add(id, value, out),
-        }
-        Ok(())
+        let Some(why) = self.lateness(id, now) else { return Ok(self.add(id, value, out)) };
+        self.refuse_late(why, now, out);
+        Ok(false)
     }
 
     #[inline(never)]
@@ -95,14 +119,14 @@ impl Join {
             return self.config.on_missing.refuse(CODE_NO_KEY, &why, out);
         }
         if self.config.outer[side] {
-            self.emit(Part::Null, side, value, b"null", at, out);
+            self.results.emit(Part::Null, side, value, b"null", at, out);
         }
         metric_add("unmatched", 1);
     }
 
     /// Says why the results of a record would be incomplete or would contradict earlier ones, and what prevents that.
-    fn lateness(&mut self, id: Id) -> Option<&'static str> {
-        let (interval, at, now) = (self.config.interval, id.position.at, state::time());
+    fn lateness(&mut self, id: Id, now: i64) -> Option<&'static str> {
+        let (interval, at) = (self.config.interval, id.position.at);
         if at >= now {
             return None;
         }
@@ -119,10 +143,9 @@ impl Join {
     }
 
     #[inline(never)]
-    fn refuse_late(&self, why: &str, out: &mut Output) {
+    fn refuse_late(&self, why: &str, now: i64, out: &mut Output) {
         match &self.config.late {
             Late::Reject => {
-                let now = state::time();
                 out.reject(CODE_LATE, &format!(r#"the record is late at stream time {now}: {why} or set "late""#));
             }
             Late::Drop => (),
@@ -131,13 +154,14 @@ impl Join {
         metric_add("late", 1);
     }
 
-    fn add(&mut self, id: Id, value: &[u8], out: &mut Output) {
+    /// Its result is that of `accept`.
+    fn add(&mut self, id: Id, value: &[u8], out: &mut Output) -> bool {
         let (interval, at) = (self.config.interval, id.position.at);
-        let found = Search::new(id, value, interval, &mut self.store).begin(&mut self.store);
-        let status = if found.partners.is_empty() { Status::Unmatched } else { Status::Matched };
-        let spread = found.rest.is_none().then(|| interval.spread()); // a further step needs a run with the record's id
-        if !self.pair(id, value, Status::Unmatched, found, out) {
-            return;
+        Search::new(id, value, interval, &mut self.store).begin(&mut self.store, &mut self.found);
+        let status = if self.found.partners.is_empty() { Status::Unmatched } else { Status::Matched };
+        let spread = self.found.rest.is_none().then(|| interval.spread()); // a further step needs a run with the record's id
+        if !self.pair(id, value, Status::Unmatched, out) {
+            return false;
         }
         let run = self.store.add(id, status, value, spread);
         if status == Status::Unmatched && self.config.outer[id.side] {
@@ -146,50 +170,51 @@ impl Join {
         if run.position == id.position {
             Timer::Remove.set(run, interval.expires(id.side, at), &mut self.buffer);
         }
+        spread.is_some()
     }
 
     fn resume(&mut self, id: Id, cursor: Cursor, out: &mut Output) {
         let mut stored = self.store.get(id).expect("a search ends before its record is removed");
         let own = stored.run.members().next().expect("a run has a record");
         let value = stored.run.value(own);
-        let found = Search::new(id, value, self.config.interval, &mut self.store).step(cursor, &mut self.store);
-        let is_first_match = own.status == Status::Unmatched && !found.partners.is_empty();
-        if self.pair(id, value, own.status, found, out) && is_first_match {
+        Search::new(id, value, self.config.interval, &mut self.store).step(cursor, &mut self.store, &mut self.found);
+        let is_first_match = own.status == Status::Unmatched && !self.found.partners.is_empty();
+        if self.pair(id, value, own.status, out) && is_first_match {
             stored.run.set_matched(own);
             self.store.put(id, stored);
         }
     }
 
-    /// Emits the pairs of one step, and sets a timer if there may be more. It returns false after a rejection.
-    fn pair(&mut self, id: Id, value: &[u8], status: Status, mut found: Found, out: &mut Output) -> bool {
+    /// Emits and forgets the pairs of one step, and sets a timer if there may be more. It returns false after a rejection.
+    fn pair(&mut self, id: Id, value: &[u8], status: Status, out: &mut Output) -> bool {
+        let found = &mut self.found;
         if found.matches > self.config.max_matches {
             let (topic, limit) = (&self.config.inputs[id.side].topic, self.config.max_matches);
             let why = format!("a record of {topic} has more than {limit} partners with its key");
             out.reject(CODE_HOT_KEY, &format!(r#"{why}; raise "max_matches", or filter that key out and replay"#));
+            *found = Found::default();
             return false;
         }
         if let Some(cursor) = found.rest {
             Timer::Search(cursor).set(id, AT_ONCE, &mut self.buffer);
         }
-        let mut changed = Vec::new(); // the run of each partner for which this is the first match
-        for &(partner, index) in &found.partners {
+        self.matched += i64::from(status == Status::Unmatched && !found.partners.is_empty());
+        self.changed.clear();
+        self.changed.resize(found.runs.len(), false);
+        for (partner, index) in found.partners.drain(..) {
             let (run, at) = (&mut found.runs[index].run, id.position.at.max(partner.position.at));
-            self.emit(Part::Bytes(id.key), id.side, value, run.value(partner), at, out);
+            self.results.emit(Part::Bytes(id.key), id.side, value, run.value(partner), at, out);
             if partner.status == Status::Unmatched {
                 run.set_matched(partner);
-                changed.push(index);
+                (self.changed[index], self.matched) = (true, self.matched + 1);
             }
         }
-        for (index, stored) in found.runs.into_iter().enumerate() {
-            if changed.contains(&index) {
+        for (stored, &changed) in found.runs.drain(..).zip(&self.changed) {
+            if changed {
                 self.store.put(id.opposite(0), stored);
             } else {
-                self.store.recycle(stored);
+                self.store.recycle(stored.run);
             }
-        }
-        let matched = changed.len() + usize::from(status == Status::Unmatched && !found.partners.is_empty());
-        if matched > 0 {
-            metric_add("matched", matched as i64);
         }
         true
     }
@@ -204,7 +229,7 @@ impl Join {
         }
         let (is_due, mut reported) = (|m: Member| closes(m).is_some_and(|at| at <= due), 0);
         for member in stored.run.members().filter(|&member| is_due(member)) {
-            self.emit(Part::Bytes(id.key), id.side, stored.run.value(member), b"null", due, out);
+            self.results.emit(Part::Bytes(id.key), id.side, stored.run.value(member), b"null", due, out);
             self.store.put_mark(id.with(member.position));
             reported += 1;
         }
@@ -227,8 +252,8 @@ impl Join {
         self.store
             .raise_horizon(Horizon { end: now - interval.grace, at: interval.max_lag.map_or(0, |lag| now - lag) });
         // An earlier version of the plugin replaced a reported record with its mark.
-        let Some(stored) = &stored else { return self.store.delete_mark(id) };
-        self.store.delete(id, stored);
+        let Some(stored) = stored else { return self.store.delete_mark(id) };
+        self.store.delete(id, &stored);
         let mut unmatched = 0;
         for member in stored.run.members() {
             match member.status {
@@ -237,7 +262,7 @@ impl Join {
                 Status::Unmatched => {
                     if outer {
                         // The settings have changed since the record arrived.
-                        self.emit(Part::Bytes(id.key), id.side, stored.run.value(member), b"null", due, out);
+                        self.results.emit(Part::Bytes(id.key), id.side, stored.run.value(member), b"null", due, out);
                     }
                     unmatched += 1;
                 }
@@ -246,20 +271,7 @@ impl Join {
         if unmatched > 0 {
             metric_add("unmatched", unmatched);
         }
-    }
-
-    /// Emits the value of one side and that of the other, in the order of the inputs.
-    fn emit(&mut self, key: Part, side: usize, own: &[u8], other: &[u8], at: i64, out: &mut Output) {
-        let values = if side == 0 { [own, other] } else { [other, own] };
-        self.buffer.clear();
-        for ((input, value), separator) in self.config.inputs.iter().zip(values).zip(*b"{,") {
-            self.buffer.push(separator);
-            self.buffer.extend_from_slice(&input.member);
-            self.buffer.extend_from_slice(value.strip_prefix(b"\xef\xbb\xbf").unwrap_or(value).trim_ascii());
-        }
-        self.buffer.push(b'}');
-        let (value, headers) = (Part::Bytes(&self.buffer), Some(&[][..]));
-        out.emit(&Emission { key, value, headers, timestamp: Some(at), ..Default::default() });
+        self.store.recycle(stored.run);
     }
 }
 
@@ -268,3 +280,4 @@ impl Join {
 extern "C" fn wasmill_plain_outputs_v1() {}
 
 wasmill::transform!(Join);
+wasmill::bulk!();

@@ -57,22 +57,25 @@ pub struct Run {
 }
 
 impl Run {
-    /// `bytes` must be empty.
-    pub fn new(bytes: Vec<u8>, position: Position, status: Status, value: &[u8]) -> Self {
-        let mut run = Run { bytes, anchor: position };
-        if Run::takes(0, value) {
-            run.bytes.push(SEVERAL);
-            run.push(position, status, value);
-        } else {
-            run.bytes.push(status as u8);
-            run.bytes.extend_from_slice(value);
-        }
-        run
+    /// Writes a run whose records have headers to empty `bytes`.
+    pub fn begin(bytes: &mut Vec<u8>, position: Position, status: Status, value: &[u8]) {
+        bytes.push(SEVERAL);
+        Run::push(bytes, position, status, value);
+    }
+
+    /// The bytes of a run for a record that no run `takes`.
+    pub fn of_one(status: Status, value: &[u8]) -> Vec<u8> {
+        [&[status as u8], value].concat()
     }
 
     /// Reads a run whose records have headers.
     pub fn of_several(bytes: Vec<u8>) -> Self {
-        Run { anchor: Position::read(&bytes[2..]), bytes }
+        Run { anchor: Run::anchor_of(&bytes), bytes }
+    }
+
+    #[inline(always)]
+    pub fn anchor_of(several: &[u8]) -> Position {
+        Position::read(&several[2..])
     }
 
     /// Reports whether a run of a size has room for a value.
@@ -80,11 +83,14 @@ impl Run {
         size + HEADER + value.len() < RUN_BYTES
     }
 
-    pub fn push(&mut self, position: Position, status: Status, value: &[u8]) {
-        self.bytes.push(status as u8);
-        position.write(&mut self.bytes);
-        self.bytes.extend_from_slice(&(value.len() as u32).to_be_bytes());
-        self.bytes.extend_from_slice(value);
+    #[inline(always)]
+    pub fn push(several: &mut Vec<u8>, position: Position, status: Status, value: &[u8]) {
+        let mut header = [status as u8; HEADER];
+        header[1..9].copy_from_slice(&position.at.to_be_bytes());
+        header[9..17].copy_from_slice(&position.offset.to_be_bytes());
+        header[17..].copy_from_slice(&(value.len() as u32).to_be_bytes());
+        several.extend_from_slice(&header);
+        several.extend_from_slice(value);
     }
 
     #[inline(always)]
@@ -114,14 +120,14 @@ impl Run {
 
     /// Gives the chosen records the status `Reported`.
     pub fn set_reported(&mut self, chosen: impl Fn(Member) -> bool) {
-        let mut new = Run { bytes: vec![SEVERAL], anchor: self.anchor };
+        let mut new = vec![SEVERAL];
         for member in self.members() {
             if chosen(member) {
-                new.push(member.position, Status::Reported, b"");
+                Run::push(&mut new, member.position, Status::Reported, b"");
             } else {
-                new.push(member.position, member.status, self.value(member));
+                Run::push(&mut new, member.position, member.status, self.value(member));
             }
         }
-        *self = new;
+        self.bytes = new;
     }
 }

@@ -18,7 +18,7 @@ pub struct Cursor {
     pub matches: u64,
 }
 
-/// The result of one step.
+/// The result of one step. Its lists are empty before the step.
 #[derive(Default)]
 pub struct Found {
     pub runs: Vec<Stored>,
@@ -48,30 +48,33 @@ impl<'a> Search<'a> {
     }
 
     /// Takes the first step.
-    pub fn begin(&self, store: &mut Store) -> Found {
+    #[inline(always)]
+    pub fn begin(&self, store: &mut Store, found: &mut Found) {
+        (found.matches, found.rest) = (0, None);
         let from = self.id.opposite((self.earliest - self.layout.spread).max(0));
         match store.newest(from) {
-            Newest { open: None, sealed: 0 } if !self.layout.uncounted => Found::default(),
+            Newest { open: None, sealed: 0 } if !self.layout.uncounted => (),
             Newest { open: Some(run), sealed: 0 } if !self.layout.uncounted && self.own_bytes <= RUN_BYTES => {
-                let mut partners: Vec<_> = run.members().filter(|&m| self.is_partner(m)).map(|m| (m, 0)).collect();
-                partners.sort_unstable_by_key(|(member, _)| member.position);
-                Found {
-                    matches: partners.len() as u64,
-                    runs: vec![Stored { run, sealed: Some(0) }],
-                    partners,
-                    rest: None,
+                for member in run.members().filter(|&m| self.is_partner(m)) {
+                    found.partners.push((member, 0));
                 }
+                found.partners.sort_unstable_by_key(|(member, _)| member.position);
+                found.matches = found.partners.len() as u64;
+                found.runs.push(Stored { run, is_open: true });
             }
             newest => {
-                store.seal(from, newest); // later, it could be sealed behind the cursor
-                self.step(Cursor { next: from.position, skip: 0, matches: 0 }, store)
+                store.discard(newest);
+                store.seal(from); // later, it could be sealed behind the cursor
+                self.step(Cursor { next: from.position, skip: 0, matches: 0 }, store, found);
             }
         }
     }
 
     /// Takes a step through the sealed runs.
-    pub fn step(&self, mut cursor: Cursor, store: &mut Store) -> Found {
-        let (mut found, mut visited, mut bytes) = (Found::default(), 0, 0);
+    #[inline(never)]
+    pub fn step(&self, mut cursor: Cursor, store: &mut Store, found: &mut Found) {
+        let (mut visited, mut bytes) = (0, 0);
+        found.rest = None;
         let (other, last) = (self.id.opposite(0), self.latest + self.layout.spread);
         while let Some(stored) = found.rest.is_none().then(|| store.first(other.with(cursor.next), last)).flatten() {
             let anchor = stored.run.anchor;
@@ -90,7 +93,7 @@ impl<'a> Search<'a> {
             found.runs.push(stored);
         }
         found.partners.sort_unstable_by_key(|(member, _)| member.position);
-        Found { matches: cursor.matches, ..found }
+        found.matches = cursor.matches;
     }
 
     fn is_partner(&self, member: Member) -> bool {

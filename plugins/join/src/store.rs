@@ -5,6 +5,7 @@
 //! records are found without a scan.
 
 use crate::run::{integer, Position, Run, Status, RUN_BYTES};
+use json::{Cache, Missing};
 use wasmill::state;
 
 /// Follows the join key in a stored key: a zero byte, the shelf, the timestamp and the offset.
@@ -83,7 +84,6 @@ pub struct Horizon {
 }
 
 /// The open run of a join key and side, and the number of its sealed runs.
-#[derive(Default)]
 pub struct Newest {
     pub open: Option<Run>,
     pub sealed: u32,
@@ -92,17 +92,28 @@ pub struct Newest {
 /// A run and where it is stored.
 pub struct Stored {
     pub run: Run,
-    /// For an open run, the number of sealed ones.
-    pub sealed: Option<u32>,
+    pub is_open: bool,
 }
 
-/// Reads and writes records. It holds only buffers.
+/// A `Newest` that the current call has read.
+#[derive(Default)]
+struct Cached {
+    /// The open run; empty for none.
+    bytes: Vec<u8>,
+    sealed: u32,
+    changed: bool,
+}
+
+/// Reads and writes records. Open runs reach the state in `finish`, which must end each call.
 #[derive(Default)]
 pub struct Store {
     key: Vec<u8>,
     value: Vec<u8>,
     /// The memory of the last run that is no longer used.
     spare: Vec<u8>,
+    /// By join key and side.
+    newest: Cache<Cached>,
+    layout: Option<Layout>,
 }
 
 impl Store {
@@ -120,13 +131,19 @@ impl Store {
     }
 
     /// Reuses the memory of a run.
-    pub fn recycle(&mut self, stored: Stored) {
-        self.spare = stored.run.bytes;
+    pub fn recycle(&mut self, run: Run) {
+        self.spare = run.bytes;
     }
 
-    fn read(&mut self, id: Id, shelf: Shelf) -> Option<Vec<u8>> {
+    pub fn discard(&mut self, newest: Newest) {
+        if let Some(run) = newest.open {
+            self.recycle(run);
+        }
+    }
+
+    fn read_sealed(&mut self, id: Id) -> Option<Vec<u8>> {
         let mut bytes = self.take_spare();
-        if state::get_into(self.key_on(id, shelf), &mut bytes) {
+        if state::get_into(self.key_on(id, Shelf::Sealed), &mut bytes) {
             return Some(bytes);
         }
         self.spare = bytes;
@@ -134,7 +151,13 @@ impl Store {
     }
 
     /// Returns the layout, which includes runs of up to a spread from now on.
+    #[inline(always)]
     pub fn layout(&mut self, spread: i64) -> Layout {
+        let layout = self.layout.unwrap_or_else(|| self.read_layout(spread));
+        *self.layout.insert(layout)
+    }
+
+    fn read_layout(&mut self, spread: i64) -> Layout {
         let uncounted = if !state::get_into(LAYOUT, &mut self.value) {
             state::range(b"", b"").any(|(key, _)| key != HORIZON)
         } else if integer(&self.value) < spread {
@@ -146,88 +169,137 @@ impl Store {
         Layout { spread, uncounted }
     }
 
-    pub fn newest(&mut self, id: Id) -> Newest {
-        let Some(mut bytes) = self.read(id, Shelf::Open) else { return Newest::default() };
-        let end = bytes.len() - 4;
-        let sealed = u32::from_be_bytes(bytes[end..].try_into().expect("four bytes"));
-        bytes.truncate(end);
-        Newest { open: (end > 0).then(|| Run::of_several(bytes)), sealed }
+    /// Returns the index of the `Cached` for the join key and side of an id.
+    #[inline(always)]
+    fn cached(&mut self, id: Id) -> usize {
+        self.newest.find(id.key, id.side as i64).unwrap_or_else(|missing| self.load(missing, id))
     }
 
-    fn put_newest(&mut self, id: Id, newest: Newest) {
-        let mut bytes = newest.open.map(|run| run.bytes).unwrap_or_default();
-        if bytes.is_empty() && newest.sealed == 0 {
-            return state::delete(self.key_on(id, Shelf::Open));
-        }
-        bytes.extend_from_slice(&newest.sealed.to_be_bytes());
-        state::put(self.key_on(id, Shelf::Open), &bytes);
-        self.spare = bytes;
+    #[inline(never)]
+    fn load(&mut self, missing: Missing, id: Id) -> usize {
+        self.key_on(id, Shelf::Open);
+        self.value.reserve((RUN_BYTES + 4).saturating_sub(self.value.len()));
+        state::get_into(&self.key, &mut self.value);
+        let (run, sealed) = self.value.split_last_chunk().unwrap_or((&[], &[0; 4]));
+        let index = self.newest.add(missing, id.key, id.side as i64, Cached::default);
+        let cached = self.newest.value(index);
+        run.clone_into(&mut cached.bytes);
+        (cached.sealed, cached.changed) = (u32::from_be_bytes(*sealed), false);
+        index
+    }
+
+    /// Returns the `Cached` for a change.
+    #[inline(always)]
+    fn changing(&mut self, id: Id) -> &mut Cached {
+        let index = self.cached(id);
+        let cached = self.newest.value(index);
+        cached.changed = true;
+        cached
+    }
+
+    /// Whether `finish` must precede the next record.
+    #[inline(always)]
+    pub fn is_full(&self) -> bool {
+        self.newest.is_full()
+    }
+
+    #[inline(never)]
+    pub fn finish(&mut self) {
+        self.layout = None;
+        self.newest.clear(|key, side, cached| {
+            if !cached.changed {
+                return;
+            }
+            self.key.clear();
+            Id { key, side: side as usize, position: Position { at: 0, offset: 0 } }
+                .write_on(Shelf::Open, &mut self.key);
+            if cached.bytes.is_empty() && cached.sealed == 0 {
+                return state::delete(&self.key);
+            }
+            cached.bytes.extend_from_slice(&cached.sealed.to_be_bytes());
+            state::put(&self.key, &cached.bytes);
+        });
+    }
+
+    #[inline(always)]
+    pub fn newest(&mut self, id: Id) -> Newest {
+        let index = self.cached(id);
+        let open = (!self.newest.value(index).bytes.is_empty()).then(|| {
+            let mut bytes = self.take_spare();
+            bytes.extend_from_slice(&self.newest.value(index).bytes);
+            Run::of_several(bytes)
+        });
+        Newest { open, sealed: self.newest.value(index).sealed }
     }
 
     /// Stores a record. It joins the open run if that has room and began at most `spread` from it. It returns the id of
     /// the record's run.
+    #[inline(always)]
     pub fn add<'a>(&mut self, id: Id<'a>, status: Status, value: &[u8], spread: Option<i64>) -> Id<'a> {
-        let (mut newest, mut run_id) = (self.newest(id), id);
-        let is_near = |run: &Run| spread.is_some_and(|spread| (run.anchor.at - id.position.at).abs() <= spread);
-        match &mut newest.open {
-            Some(run) if is_near(run) && Run::takes(run.bytes.len(), value) => {
-                run.push(id.position, status, value);
-                run_id.position = run.anchor;
-            }
-            _ => {
-                self.move_to_sealed(id, &mut newest);
-                newest.open = Some(Run::new(self.take_spare(), id.position, status, value));
-                if !Run::takes(0, value) {
-                    self.move_to_sealed(id, &mut newest);
-                }
+        let open = &mut self.changing(id).bytes;
+        if !open.is_empty() && Run::takes(open.len(), value) {
+            let anchor = Run::anchor_of(open);
+            if spread.is_some_and(|spread| (anchor.at - id.position.at).abs() <= spread) {
+                Run::push(open, id.position, status, value);
+                return id.with(anchor);
             }
         }
-        self.put_newest(id, newest);
-        run_id
+        self.begin_run(id, status, value);
+        id
     }
 
-    fn move_to_sealed(&mut self, id: Id, newest: &mut Newest) {
-        if let Some(run) = newest.open.take() {
-            state::put(self.key_on(id.with(run.anchor), Shelf::Sealed), &run.bytes);
-            newest.sealed += 1;
+    #[inline(never)]
+    fn begin_run(&mut self, id: Id, status: Status, value: &[u8]) {
+        self.seal(id);
+        if Run::takes(0, value) {
+            return Run::begin(&mut self.changing(id).bytes, id.position, status, value);
         }
+        state::put(self.key_on(id, Shelf::Sealed), &Run::of_one(status, value));
+        self.changing(id).sealed += 1;
     }
 
     /// Seals the open run, so that `first` finds it.
-    pub fn seal(&mut self, id: Id, mut newest: Newest) {
-        if newest.open.is_some() {
-            self.move_to_sealed(id, &mut newest);
-            self.put_newest(id, newest);
+    pub fn seal(&mut self, id: Id) {
+        let index = self.cached(id);
+        let cached = self.newest.value(index);
+        if !cached.bytes.is_empty() {
+            self.key.clear();
+            id.with(Run::anchor_of(&cached.bytes)).write(&mut self.key);
+            state::put(&self.key, &cached.bytes);
+            cached.bytes.clear();
+            (cached.sealed, cached.changed) = (cached.sealed + 1, true);
         }
     }
 
     /// Returns the run with an id.
     pub fn get(&mut self, id: Id) -> Option<Stored> {
         match self.newest(id) {
-            Newest { open: Some(run), sealed } if run.anchor == id.position => {
-                Some(Stored { run, sealed: Some(sealed) })
+            Newest { open: Some(run), .. } if run.anchor == id.position => Some(Stored { run, is_open: true }),
+            newest => {
+                self.discard(newest);
+                self.read_sealed(id).map(|bytes| sealed_run(id.position, bytes))
             }
-            _ => self.read(id, Shelf::Sealed).map(|bytes| sealed_run(id.position, bytes)),
         }
     }
 
     /// Replaces a run with the join key and side of an id.
     pub fn put(&mut self, id: Id, stored: Stored) {
-        match stored.sealed {
-            Some(sealed) => self.put_newest(id, Newest { open: Some(stored.run), sealed }),
-            None => state::put(self.key_on(id.with(stored.run.anchor), Shelf::Sealed), &stored.run.bytes),
+        if stored.is_open {
+            stored.run.bytes.clone_into(&mut self.changing(id).bytes);
+        } else {
+            state::put(self.key_on(id.with(stored.run.anchor), Shelf::Sealed), &stored.run.bytes);
         }
+        self.recycle(stored.run);
     }
 
     /// Deletes the run with an id, which `get` has returned.
     pub fn delete(&mut self, id: Id, stored: &Stored) {
-        if let Some(sealed) = stored.sealed {
-            return self.put_newest(id, Newest { open: None, sealed });
+        if stored.is_open {
+            return self.changing(id).bytes.clear();
         }
         state::delete(self.key_on(id, Shelf::Sealed));
-        let newest = self.newest(id);
-        self.put_newest(id, Newest { sealed: newest.sealed.saturating_sub(1), ..newest });
-        // see Layout::uncounted
+        let cached = self.changing(id);
+        cached.sealed = cached.sealed.saturating_sub(1); // see Layout::uncounted
     }
 
     /// Notes that a record was emitted as unmatched.
@@ -275,5 +347,5 @@ impl Store {
 }
 
 fn sealed_run(anchor: Position, bytes: Vec<u8>) -> Stored {
-    Stored { run: Run { bytes, anchor }, sealed: None }
+    Stored { run: Run { bytes, anchor }, is_open: false }
 }

@@ -1,6 +1,7 @@
 //! What the plugins for JSON have in common: how they read their configuration, and name parts of records.
 
 mod binary;
+mod cache;
 mod compact;
 mod connect;
 mod counters;
@@ -13,6 +14,7 @@ mod plain;
 mod settings;
 
 pub use binary::{binary_reason, is_binary, is_framed};
+pub use cache::{Cache, Missing};
 pub use compact::compact;
 pub use connect::Connect;
 pub use counters::MatchCounters;

@@ -36,10 +36,10 @@ extern crate alloc;
 #[cfg(any(feature = "std", not(target_arch = "wasm32")))]
 extern crate std;
 
-mod absorb;
 mod arena;
 mod batch;
 mod block;
+mod bulk;
 pub mod bytes;
 mod host;
 pub mod json;
@@ -49,8 +49,8 @@ pub mod table;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod testing;
 
-pub use absorb::Absorb;
 pub use batch::{Batch, Headers, Place, Record};
+pub use bulk::Bulk;
 pub use host::{config, log, metric_add, now, principal, random, Level};
 pub use output::{Emission, NewValue, Output, Part};
 

@@ -1,7 +1,7 @@
 //! The key-value store and the event-time timers of a derivation's stage, one per source partition.
 //!
 //! A module that uses these functions runs only in derivations, and gets one record or timer per call. Its changes are
-//! undone if it fails on the record or rejects it. See `Absorb` for calls with several records.
+//! undone if it fails on the record or rejects it. See `Bulk` for calls with several records.
 
 #[cfg(not(target_arch = "wasm32"))]
 use crate::testing::store as host;

@@ -15,12 +15,15 @@ import (
 )
 
 // counterModule returns a module that counts its calls of process under the key "p", including timers, and the records of its calls
-// of absorb under "a". The latter end with an answer, which gets the imports by name. The former return the actions.
+// of bulk under "a". The former return the actions. The latter reject the record whose index an answer leaves on the stack, unless
+// that is the number of records. The answer gets the imports by name.
 func counterModule(answer func(c *wasmtest.Code, imports map[string]int), actions ...[]byte) []byte {
-	const cell, output = 8, 64
+	const cell, none, rejection, output = 8, 32, 64, 256
+	const reject, indexAt = 4, 20
 	const i32, pair = wasmtest.I32, wasmtest.I32 + wasmtest.I32
 	result, imports := wasmtest.Answer(actions...), map[string]int{}
 	m := wasmtest.New().Data(0, "pa").Data(output, string(result))
+	m.Data(none, string(wasmtest.Answer())).Data(rejection, string(wasmtest.Answer(wasmtest.Action(reject, 0, 0))))
 	for _, f := range abi.HostFunctions {
 		imports[f.Name] = m.Import(abi.ImportModule, f.Name, f.Params, f.Results)
 	}
@@ -34,9 +37,11 @@ func counterModule(answer func(c *wasmtest.Code, imports map[string]int), action
 		count(c, 0)
 		c.I64(output<<32 | int64(len(result)))
 	})
-	m.Func(abi.ExportAbsorb, pair, i32, 0, func(c *wasmtest.Code) {
+	m.Func(abi.ExportBulk, pair, wasmtest.I64, 0, func(c *wasmtest.Code) {
 		count(c, 1)
-		answer(c, imports)
+		answer(c.I32(rejection), imports)
+		c.Store32(indexAt).I64(none<<32 | 16).I64(rejection<<32 | 80)
+		recordCount(c.I32(rejection).Load32(indexAt)).Eq().Select()
 	})
 	return m.Bytes()
 }
@@ -116,7 +121,7 @@ func TestAnOfferCountsOnlyIfAllRecordsAreAbsorbed(t *testing.T) {
 		"stream time":      {after(abi.ImportStateTime, none), undone},
 		"the clock":        {after(abi.ImportNow, none), undone},
 		"random bytes":     {after(abi.ImportRandom, func(c *wasmtest.Code) { c.I32(16).I32(1) }), undone},
-		"a metric":         {after(abi.ImportMetricAdd, func(c *wasmtest.Code) { key(c).I64(1) }), undone},
+		"a metric":         {after(abi.ImportMetricAdd, func(c *wasmtest.Code) { key(c).I64(1) }), "8 absorbed, 0 calls"},
 		"an expiry":        {after(abi.ImportStatePut, func(c *wasmtest.Code) { c.I32(0).I32(2).I32(0).I32(0).I64(5) }), undone},
 		"a later timer":    {after(abi.ImportTimerSet, func(c *wasmtest.Code) { key(c).I64(18) }), "8 absorbed, 0 calls"},
 		"an earlier timer": {after(abi.ImportTimerSet, func(c *wasmtest.Code) { key(c).I64(14) }), "4 absorbed, 5 calls"},

@@ -1,0 +1,61 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/wasmill/wasmill/wasm/abi"
+)
+
+// A call of abi.ExportBulk saves work, but should not pass a record that would exceed a limit alone. It therefore gets only
+// a part of the limits of one record.
+const (
+	bulkFuelShare  = 16
+	bulkStateBytes = abi.MaxStateCallBytes / 2
+)
+
+var errBulk = errors.New(abi.ExportBulk + " has used a function that applies to one record")
+
+// isBulk reports a call of abi.ExportBulk.
+func isBulk(in *abi.Input) bool { return in != nil && in.Times != nil }
+
+// needRecord traps in a call of abi.ExportBulk, during which the host does not know the current record.
+func (c *call) needRecord() {
+	if isBulk(c.in) {
+		panic(errBulk)
+	}
+}
+
+// Bulk is Process for records with in.Times and a module that exports abi.ExportBulk. The call's metrics and log lines count only
+// if accept returns true for its actions. Otherwise, and after an error, the caller must undo the changes to the state. A failure
+// concerns no record, and is neither logged nor counted.
+func (p *Pool) Bulk(
+	ctx context.Context, in *abi.Input, use *Usage, arena *abi.Arena, dst []abi.Action, accept func([]abi.Action) bool,
+) ([]abi.Action, error) {
+	instance, size, err := p.prepare(ctx, in, use)
+	if err != nil {
+		return dst, err
+	}
+	begin, c := time.Now(), instance.call
+	c.tank.fill(ctx, OutOfFuelError{Limit: max(p.key.limits.FuelPerRecord/bulkFuelShare, 1)}, begin)
+	c.notes.hold = true
+	dst, err = instance.run(in, size, p.limits, arena, dst)
+	took := time.Since(begin)
+	use.add(c.tank.used(), took, nil)
+	use.charge(&c.tank)
+	if err == nil && accept(dst) {
+		c.notes.pass(c.sandbox)
+		p.sandbox.observer.Call(p.key.label, took, len(in.Records), size, nil)
+	} else {
+		c.notes.pass(nil)
+	}
+	if err != nil {
+		p.code.probation.discard(ctx, instance)
+		p.release(nil)
+		return dst, err
+	}
+	p.code.probation.pass(instance)
+	p.releaseFor(use, instance)
+	return dst, nil
+}
