@@ -3,7 +3,6 @@ package measure
 import (
 	"fmt"
 	"os"
-	"strings"
 )
 
 // ResidentBytes is the total resident memory of processes; 0 where the system does not report it.
@@ -25,16 +24,7 @@ func ResidentBytes(pids ...int) (all int64) {
 // where the system does not report it. Unlike file sizes, it is not distorted by preallocation.
 func WrittenBytes(pids ...int) (all int64) {
 	for _, pid := range pids {
-		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
-		if err != nil {
-			continue
-		}
-		for line := range strings.Lines(string(b)) {
-			var n int64
-			if _, err := fmt.Sscanf(line, "write_bytes: %d", &n); err == nil {
-				all += n
-			}
-		}
+		all += sumFields(fmt.Sprintf("/proc/%d/io", pid), "write_bytes")
 	}
 	return all
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/tests/launch"
 )
 
 // jobHost is a peer that runs jobs.
@@ -34,8 +35,9 @@ type sender interface {
 
 // deployment is a job that runs on one peer.
 type deployment struct {
-	outputs []string // topics
-	pids    []int    // brokers and applications
+	outputs []string         // topics
+	pids    []int            // brokers and applications
+	brokers []*launch.Broker // of Wasmill
 	undo    []func(context.Context) error
 }
 
@@ -73,7 +75,7 @@ func (d *deployment) createTopics(ctx context.Context, a topicAdmin, j job, inpu
 }
 
 func (w *wasmill) deploy(ctx context.Context, j job, input topic, d *deployment) error {
-	d.pids = w.pids(input)
+	d.pids, d.brokers = w.pids(input), w.cluster.Brokers
 	admin := topicAdmin{w.create, w.remove}
 	if err := d.createTopics(ctx, admin, j, input, !j.derived); err != nil || j.stages == nil {
 		return err

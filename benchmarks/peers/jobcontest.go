@@ -15,6 +15,7 @@ type jobContest struct {
 	*contest
 	flushes []string // Wasmill's topics are measured with each of these settings
 	rate    int      // events per second while latency is measured; 0 skips that
+	costs   bool     // measure only at that rate, and count the work of the servers
 }
 
 // side is one product and configuration in a job.
@@ -72,13 +73,21 @@ func (c jobContest) measure(ctx context.Context, j job, e *events) (r jobResult,
 		defer func() { err = errors.Join(err, f.close(ctx)) }()
 		settled := func(s sample, err error) (sample, error) { return s, errors.Join(err, settle(ctx)) }
 		saturated = append(saturated, entrant{s.String(), func() (sample, error) { return settled(f.saturate(c.each)) }})
-		paced = append(paced, entrant{s.String(), func() (sample, error) { return settled(f.pace(c.rate, c.each)) }})
+		pace := func() (sample, error) { return f.pace(c.rate, c.each) }
+		paced = append(paced, entrant{s.String(), func() (sample, error) {
+			if c.costs {
+				return settled(f.counted(pace))
+			}
+			return settled(pace())
+		}})
 		if r.kafka >= 0 && i != r.kafka {
 			ratios = append(ratios, ratio{i, r.kafka})
 		}
 	}
-	if r.saturated, err = c.method.run(saturated, ratios); err != nil || c.rate == 0 {
-		return r, err
+	if !c.costs {
+		if r.saturated, err = c.method.run(saturated, ratios); err != nil || c.rate == 0 {
+			return r, err
+		}
 	}
 	r.paced, err = c.method.run(paced, nil)
 	return r, err
@@ -93,6 +102,16 @@ func clientsOf(s sample) float64   { return s.clients }
 func memoryOf(s sample) float64    { return s.memory }
 func diskOf(s sample) float64      { return s.disk }
 
+// cpuToKafka formats the CPU time of a side relative to Kafka's.
+func (r jobResult) cpuToKafka(rounds result, side int) string {
+	if r.kafka >= 0 && side != r.kafka {
+		if cpu, ok := rounds.interval(ratio{side, r.kafka}, processorOf); ok {
+			return cpu.String()
+		}
+	}
+	return "-"
+}
+
 // print writes a Markdown table with a row per side.
 func (r jobResult) print(w io.Writer) {
 	fmt.Fprintf(w, "`%s`: %s. %d rounds at full speed", r.job.name, r.job.what, r.saturated.rounds)
@@ -104,12 +123,9 @@ func (r jobResult) print(w io.Writer) {
 		"| CPU ratio to Kafka | Client CPU per record, µs | Memory, MB | Disk writes per record, B |")
 	fmt.Fprintln(w, strings.Repeat("|---", 10)+"|")
 	for i, s := range r.sides {
-		full, toKafka, cpuToKafka, p50, p99 := r.saturated.samples[i], "-", "-", "-", "-"
+		full, toKafka, p50, p99 := r.saturated.samples[i], "-", "-", "-"
 		if r.kafka >= 0 && i != r.kafka {
 			toKafka = r.saturated.ratioCell(ratio{i, r.kafka})
-			if cpu, ok := r.saturated.interval(ratio{i, r.kafka}, processorOf); ok {
-				cpuToKafka = cpu.String()
-			}
 		}
 		if r.paced.rounds > 0 {
 			tail := measure.MedianInterval(each(r.paced.samples[i], milliseconds(.99)))
@@ -118,7 +134,7 @@ func (r jobResult) print(w io.Writer) {
 		}
 		fmt.Fprintln(w, "|", strings.Join([]string{
 			s.String(), median(full, rateOf, "k") + r.saturated.coldMark(i), toKafka, p50, p99, median(full, processorOf, ""),
-			cpuToKafka, median(full, clientsOf, ""), median(full, memoryOf, ""), median(full, diskOf, ""),
+			r.cpuToKafka(r.saturated, i), median(full, clientsOf, ""), median(full, memoryOf, ""), median(full, diskOf, ""),
 		}, " | "), "|")
 	}
 	fmt.Fprintln(w)

@@ -44,6 +44,7 @@ type settings struct {
 	clients string
 	flush   string
 	rate    int
+	costs   bool
 	fill    bool
 	chart   string
 
@@ -76,6 +77,7 @@ func main() {
 		"clients to compare with Kafka's instead of the workloads: python, typescript or python,typescript")
 	flag.StringVar(&s.flush, "flush", "fsync", "flush setting of Wasmill's topics in jobs and links: fsync, relaxed or fsync,relaxed")
 	flag.IntVar(&s.rate, "rate", 20_000, "records per second while a job's latency is measured; 0 skips that")
+	flag.BoolVar(&s.costs, "costs", false, "run jobs only at -rate, and report the CPU time, system calls and messages per 1,000 records")
 	flag.IntVar(&s.tableRows, "table-rows", defaultTableRows, "keys of the table in the lookup jobs")
 	flag.BoolVar(&s.link, "link", false, "compare a link with MirrorMaker 2 instead of the workloads")
 	flag.IntVar(&s.backlog, "backlog", 200_000, "records that -link copies in each round")
@@ -177,6 +179,9 @@ func planJobs(s settings) (func(context.Context, *contest) error, error) {
 	if s.rate < 0 || s.rate > 1e9 {
 		return nil, errors.New("-rate must be between 0 and 1000000000")
 	}
+	if s.costs && (s.rate == 0 || s.chart != "") {
+		return nil, errors.New("-costs needs a -rate above 0, and draws no -chart")
+	}
 	if s.tableRows < 1 {
 		return nil, errors.New("-table-rows must be at least 1")
 	}
@@ -187,9 +192,13 @@ func planJobs(s settings) (func(context.Context, *contest) error, error) {
 			if j.tableRows > 0 {
 				j.logic, j.what = j.withTableRows(s.tableRows), fmt.Sprintf("%s, %d keys", j.what, s.tableRows)
 			}
-			res, err := jobContest{c, flushes, s.rate}.measure(ctx, j, e)
+			res, err := jobContest{c, flushes, s.rate, s.costs}.measure(ctx, j, e)
 			if err != nil {
 				return fmt.Errorf("%s: %w", j.name, err)
+			}
+			if s.costs {
+				res.printCosts(os.Stdout)
+				continue
 			}
 			res.print(os.Stdout)
 			if i == 0 && s.chart != "" {

@@ -58,8 +58,9 @@ type sample struct {
 	clients   float64 // microseconds of the load generator's CPU time per record; only for jobs and drivers
 
 	// Only jobs measure these.
-	memory float64 // peak resident MB of the servers
-	disk   float64 // bytes written to storage per record
+	memory float64   // peak resident MB of the servers
+	disk   float64   // bytes written to storage per record
+	counts []float64 // only with -costs; see deployment.counts
 }
 
 func (s sample) percentile(p float64) time.Duration {

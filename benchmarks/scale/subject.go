@@ -1,8 +1,6 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	measures "github.com/wasmill/wasmill/benchmarks/measure"
 	"github.com/wasmill/wasmill/tests/launch"
 )
 
@@ -58,8 +57,11 @@ func (b *subject) usage(ctx context.Context) (u usage, err error) {
 	if err != nil {
 		return u, err
 	}
-	u.routines, err = metric(metrics, "go_goroutines")
-	return u, err
+	var found bool
+	if u.routines, found = measures.Metric(metrics, "go_goroutines"); !found {
+		return u, errors.New("there is no metric go_goroutines")
+	}
+	return u, nil
 }
 
 func (b *subject) proc(name string) string { return fmt.Sprintf("/proc/%d/%s", b.Pid(), name) }
@@ -95,16 +97,6 @@ func (b *subject) memory() (float64, error) {
 		}
 	}
 	return 0, errors.New("no VmRSS in /proc status")
-}
-
-// metric is a value without labels.
-func metric(text []byte, name string) (float64, error) {
-	for lines := bufio.NewScanner(bytes.NewReader(text)); lines.Scan(); {
-		if value, ok := strings.CutPrefix(lines.Text(), name+" "); ok {
-			return strconv.ParseFloat(value, 64)
-		}
-	}
-	return 0, fmt.Errorf("there is no metric %s", name)
 }
 
 // diskMB is what the data takes of the disk.

@@ -12,7 +12,8 @@ import (
 // Shutdown has returned.
 func (t *Telemetry) RegisterCluster(figures func() broker.ClusterFigures) { t.cluster.Store(&figures) }
 
-func (i *instruments) makeCluster(show func(into *gauge, name, unit, help string)) {
+func (i *instruments) makeCluster(count func(into *counter, name, unit, help string), show func(into *gauge, name, unit, help string)) {
+	count(&i.peerCalls, "wasmill.cluster.peer_calls", "{call}", "Calls that this broker has received from other brokers.")
 	show(&i.unreachable, "wasmill.cluster.unreachable_brokers", "", "Brokers that this broker cannot reach.")
 	show(&i.underReplicated, "wasmill.cluster.under_replicated_partitions", "", "Partitions led by this broker with fewer in-sync replicas than configured.")
 	show(&i.leaderless, "wasmill.cluster.leaderless_groups", "", "Replicated partitions on this broker, including the metadata, without a known leader.")
@@ -38,6 +39,7 @@ func (t *Telemetry) collectCluster(o metric.Observer) {
 	f, i := (*figures)(), &t.instruments
 	o.ObserveInt64(i.unreachable, f.Unreachable)
 	o.ObserveInt64(i.underReplicated, f.UnderReplicated)
+	o.ObserveInt64(i.peerCalls, f.PeerCalls)
 	o.ObserveInt64(i.leaderless, f.Leaderless)
 	o.ObserveInt64(i.failingReplicas, f.Failing)
 	o.ObserveInt64(i.underReplicatedTopics, f.UnderReplicatedTopics)

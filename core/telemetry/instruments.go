@@ -42,6 +42,7 @@ type instruments struct {
 	transactionsOpen, transactionAge       gauge
 
 	unreachable, underReplicated, leaderless, failingReplicas gauge
+	peerCalls                                                 counter
 	underReplicatedTopics, catchingUp, ready, fenced          gauge
 	metadataVersion, metadataLag, diskFree, diskFull          gauge
 	overdueErasures                                           gauge
@@ -115,7 +116,7 @@ func (i *instruments) make(m metric.Meter, collect metric.Callback) error {
 	show(&i.size, "wasmill.partition.size", "By", "Disk space used by the partition's records.")
 	show(&i.failed, "wasmill.partition.failed", "", "1 while the partition refuses writes after a storage failure; otherwise absent.")
 
-	i.makeCluster(show)
+	i.makeCluster(count, show)
 	i.makeSecurity(count, show)
 	i.makeTransactions(count, show)
 	i.makeAccounts(count, show)

@@ -87,6 +87,7 @@ type Node struct {
 	stop    context.CancelCauseFunc
 	running sync.WaitGroup        // every goroutine; added to by start, or by one that is in it
 	fence   atomic.Pointer[Fence] // nil before SetFence
+	calls   atomic.Int64          // received
 
 	mu       sync.Mutex // covers the fields below, for a few instructions
 	closed   bool
@@ -111,6 +112,9 @@ func Start(o Options) (*Node, error) {
 
 // Addr is where the node listens.
 func (n *Node) Addr() net.Addr { return n.options.Listener.Addr() }
+
+// Calls is the number of calls that the node has received.
+func (n *Node) Calls() int64 { return n.calls.Load() }
 
 // ID is the node's own.
 func (n *Node) ID() raft.ServerID { return n.options.ID }

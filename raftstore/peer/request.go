@@ -173,6 +173,7 @@ func (s *served) read() error {
 				s.cancel(h.id, errCancelled)
 			}
 		case kindCall:
+			s.node.calls.Add(1)
 			s.node.dispatch(&Request{From: s.from, Service: h.service, Payload: payload, served: s, id: h.id, cost: cost(len(payload))})
 		default:
 			return fmt.Errorf("unexpected message of kind %d on an inbound connection", h.kind)

@@ -197,6 +197,7 @@ type ClusterFigures struct {
 	DiskFreeBytes         int64         // -1 if unknown
 	DiskFull              bool
 	OverdueErasures       int64 // one for each topic and cause
+	PeerCalls             int64 // received from other brokers since startup
 }
 
 // ClusterFigures implements broker.Broker.ClusterFigures.
@@ -208,6 +209,9 @@ func (svc *Service) ClusterFigures() ClusterFigures {
 		Ready: svc.readiness() == nil, Fenced: status.Fenced, MetadataVersion: status.MetadataVersion,
 		MetadataLag: svc.Fresh.Lease.Age(), DiskFreeBytes: -1, DiskFull: status.DiskProblem == api.DiskFull,
 		OverdueErasures: int64(len(status.OverdueErasures)),
+	}
+	if svc.Member.Node != nil {
+		f.PeerCalls = svc.Member.Node.Calls()
 	}
 	if status.DiskFreeBytes != nil {
 		f.DiskFreeBytes = *status.DiskFreeBytes
