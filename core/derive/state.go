@@ -275,6 +275,7 @@ func (s *stretch) withState(ctx context.Context) (_ context.Context, end func(ke
 	}
 	s.state, s.stateBefore = &pipeline.State{Table: s.table, Begin: s.begin, End: s.end, Held: s.plan.Held}, s.table.Usage().Bytes
 	s.state.NoCounters = s.Loader.Image().AgreedVersion() < metadata.InputsVersion
+	s.state.NoOffers = s.finishing() // transform.Outputs.Check then remembers what it has refused
 	table, local := s.table, s.local.Load().copy
 	table.SetLimit(int(local.Share()))
 	return pipeline.WithState(ctx, s.state), func(keep bool) {

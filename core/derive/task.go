@@ -23,7 +23,7 @@ const (
 	// maxStretchOutput: compressed records may unpack to a thousand times as much.
 	stretchBytes     = 1 << 20
 	maxStretchOutput = 8 << 20
-	// saveEvery is how often a busy task saves its position. A restart runs what came after again, and the
+	// saveEvery is how often a busy task saves its position, but see saveInterval. A restart runs what came after again, and the
 	// outputs leave out what they have already.
 	saveEvery = time.Second
 	// A task that fails tries again after a pause that doubles up to the longest.

@@ -27,6 +27,13 @@ func GrantsMetrics(granted []string) bool {
 	return granted == nil || slices.Contains(granted, "metrics")
 }
 
+// DependsOnCall reports whether a module imports the clock or random bytes, which depend on the first record of a call.
+func DependsOnCall(imports []string) bool {
+	return slices.ContainsFunc(imports, func(name string) bool {
+		return slices.Contains(capabilities["clock"], name) || slices.Contains(capabilities["random"], name)
+	})
+}
+
 // ExportOptionalMetrics marks a module that also runs without the metrics capability. The host never calls it.
 const ExportOptionalMetrics = "wasmill_optional_metrics_v1"
 

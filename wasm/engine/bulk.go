@@ -13,6 +13,8 @@ import (
 const (
 	bulkFuelShare  = 16
 	bulkStateBytes = abi.MaxStateCallBytes / 2
+	// bulkOutputBytes also bounds what an undone call leaves in the arena.
+	bulkOutputBytes = 4 << 20
 )
 
 var errBulk = errors.New(abi.ExportBulk + " has used a function that applies to one record")
@@ -40,7 +42,9 @@ func (p *Pool) Bulk(
 	begin, c := time.Now(), instance.call
 	c.tank.fill(ctx, OutOfFuelError{Limit: max(p.key.limits.FuelPerRecord/bulkFuelShare, 1)}, begin)
 	c.notes.hold = true
-	dst, err = instance.run(in, size, p.limits, arena, dst)
+	limits := p.limits
+	limits.MaxOutputBytes = min(limits.MaxOutputBytes, bulkOutputBytes)
+	dst, err = instance.run(in, size, limits, arena, dst)
 	took := time.Since(begin)
 	use.add(c.tank.used(), took, nil)
 	use.charge(&c.tank)

@@ -20,7 +20,16 @@ const (
 	offerFuel = 6_000_000
 	// maxBackoff is the greatest number of records between two offers. It follows a failure, which costs an instance.
 	maxBackoff = 4096
+	// maxDecodedOffer is a size in bytes for which a Codec need not wait for memory, now or for later records.
+	maxDecodedOffer = 16 << 10
 )
+
+// mayOffer reports whether the current stage gets offers. They change where ErrSplit divides an input, and so the clock and the
+// random bytes of stateless stages, which a replay must repeat.
+func (r *run) mayOffer() bool {
+	return r.current.takesBulk && r.in.Trial == nil && !r.state.NoOffers &&
+		!slices.ContainsFunc(r.pipeline.stages, func(s *stage) bool { return s.dependsOnCall && !s.stateful })
+}
 
 // offerPace keeps the work for declined offers in proportion to the records that were taken.
 type offerPace struct {
@@ -141,7 +150,7 @@ func (o *offerer) prepare() []record.Record {
 	s.from.records = s.from.records[:o.first+len(o.times)]
 	records := s.from.records[o.first:]
 	if d := &s.out.decoding; d.codec != nil {
-		_ = s.decodeFrom(o.first, maxCallBytes) // the record's own call reports the error
+		_ = s.decodeFrom(o.first, maxDecodedOffer) // the record's own call reports the error
 		records = d.records
 	}
 	if s.current.comparesKeys {

@@ -171,6 +171,26 @@ func TestAnOfferCannotReadAValueThatExpires(t *testing.T) {
 	}
 }
 
+func TestNoOffersBesideAStageThatReadsTheClock(t *testing.T) {
+	const keep = 1
+	var actions [][]byte
+	for i := range uint32(8) {
+		actions = append(actions, wasmtest.Action(keep, 0, i))
+	}
+	f, answer := newFixture(t, nil), wasmtest.Answer(actions...)
+	for want, imports := range map[string][][4]string{
+		"8 absorbed, 0 calls": nil,
+		"0 absorbed, 8 calls": {{abi.ImportModule, abi.ImportNow, "", wasmtest.I64}},
+	} {
+		keeps := StageSpec{Module: "keeps", Hash: f.shelf.put(wasmtest.With(wasmtest.Parts{
+			Imports: imports, Data: string(answer), Process: func(c *wasmtest.Code) { c.I64(wasmtest.DataAt<<32 | int64(len(answer))) },
+		}))}
+		if got := f.counted(t, Input{}, func(*state.Stage) {}, keeps, f.counter(absorbsAll)); got != want {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}
+
 func TestTrialsAndPartsOfRecordsAreNotOffered(t *testing.T) {
 	f, unchanged := newFixture(t, nil), func(*state.Stage) {}
 	if got := f.counted(t, Input{Trial: &engine.Trial{}}, unchanged, f.counter(absorbsAll)); got != "0 absorbed, 8 calls" {

@@ -173,11 +173,12 @@ type stage struct {
 	log      failureLog
 	totals   totals
 
-	stateful   bool
-	stateName  string
-	timerBytes int
-	takesBulk  bool // see abi.ExportBulk
-	offers     sharedPace
+	stateful      bool
+	stateName     string
+	timerBytes    int
+	takesBulk     bool // see abi.ExportBulk
+	dependsOnCall bool // see abi.DependsOnCall
+	offers        sharedPace
 
 	tables     []string
 	openTables func(context.Context) (TableReader, error) // nil without tables
@@ -287,10 +288,11 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 	return &stage{
 		label: s.label(), pool: pool, mask: pool.Mask(), policy: policy, dead: s.DeadLetterTopic, routable: routeCheck(in, s),
 		breaker: breaker{observer: pool.Observer(), module: s.label()}, log: failureLog{noReasons: noLog}, stateful: stateful,
-		plainOutputs: stateful && slices.Contains(m.Info().Exports, abi.ExportPlainOutputs),
-		takesBulk:    stateful && m.Info().ABI == abi.Name && slices.Contains(m.Info().Exports, abi.ExportBulk),
-		decodedKeys:  slices.Contains(m.Info().Exports, abi.ExportDecodedKeys),
-		inSourceTime: s.InSourceTime, timing: s.Timing, closesWindows: s.ClosesWindows,
+		plainOutputs:  stateful && slices.Contains(m.Info().Exports, abi.ExportPlainOutputs),
+		takesBulk:     stateful && m.Info().ABI == abi.Name && slices.Contains(m.Info().Exports, abi.ExportBulk),
+		dependsOnCall: abi.DependsOnCall(m.Info().Imports),
+		decodedKeys:   slices.Contains(m.Info().Exports, abi.ExportDecodedKeys),
+		inSourceTime:  s.InSourceTime, timing: s.Timing, closesWindows: s.ClosesWindows,
 		plainKeys: s.PlainKeys, counters: s.Counters, pauseCode: s.PauseCode, timerBytes: cmp.Or(s.TimerBytes, maxTimerBytes),
 	}, nil
 }

@@ -37,6 +37,8 @@ type State struct {
 	Held bool
 	// NoCounters says that StageSpec.Counters are not stored, because some brokers could not read them.
 	NoCounters bool
+	// NoOffers says that Input.Leave must be asked only once about a record; see offerer.
+	NoOffers bool
 	// Tick, unless nil, makes the run advance stream time. Its input is then one placeholder, which no stage sees. The
 	// outputs of timers have the placeholder as their source.
 	Tick *state.Tick
@@ -125,7 +127,7 @@ func (r *run) statefulCalls() error {
 		run: r, st: st, one: set{sources: []int32{-1}, intact: []bool{false}, timed: []bool{false}},
 		followed: r.current.timing.Known && r.current.stateName != names[len(names)-1],
 	}
-	if r.current.takesBulk && r.in.Trial == nil && len(all.records) >= minOffer {
+	if len(all.records) >= minOffer && r.mayOffer() {
 		s.offerer = &offerer{stage: &s, input: &all, offerPace: r.current.offers.load()}
 		defer func() { r.current.offers.store(s.offerer.offerPace) }()
 	}

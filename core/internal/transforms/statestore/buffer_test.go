@@ -142,6 +142,13 @@ func TestSmallCopiesLeaveTheirShares(t *testing.T) {
 	other.Drop()
 	other.NoteTable(0)
 	expect("dropped", 16<<20)
+	for range 7 {
+		if other, err = large.store.NewCopy(); err != nil {
+			t.Fatal(err)
+		}
+		other.NoteTable(0)
+	}
+	expect("many small ones", 4<<20, 2<<20)
 }
 
 func TestShortLivedKeysDoNotReachTheDatabase(t *testing.T) {

@@ -19,13 +19,14 @@ type Copy struct {
 	dropped atomic.Bool
 }
 
-// Share is the memory for the copy's state.Table. Its filter and its buffer share as much again. Small copies leave the rest
-// of their shares to the others.
+// Share is the memory for the copy's state.Table. Its filter and its buffer share as much again. Small copies leave their
+// shares to the others, which take at most twice their own: an idle table keeps its memory when the small ones grow.
 func (c *Copy) Share() int64 {
+	own := c.store.share(0)
 	if c.small.Load() {
-		return c.store.share(0)
+		return own
 	}
-	return c.store.share(c.store.small.Load())
+	return min(c.store.share(c.store.small.Load()), 2*own)
 }
 
 // NoteTable records the memory that the copy's table holds.
