@@ -16,7 +16,7 @@ var brokerCounts = []struct {
 	unit          float64
 }{
 	{"Allocated KB", "go_gc_heap_allocs_bytes_total", 1e3},
-	{"Syncs", "wasmill_log_syncs_total", 1},
+	{"Partition syncs", "wasmill_log_syncs_total", 1},
 	{"Raft entries", "wasmill_log_appended_entries_total", 1},
 	{"Peer calls", "wasmill_cluster_peer_calls_total", 1},
 }
