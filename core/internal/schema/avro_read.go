@@ -70,6 +70,11 @@ func (r *avroReader) fail(err error) {
 }
 
 func (r *avroReader) long() int64 {
+	if uint(r.at) < uint(len(r.in)) && r.in[r.at] < 0x80 {
+		b := int64(r.in[r.at])
+		r.at++
+		return b>>1 ^ -(b & 1)
+	}
 	v, n := binary.Varint(r.in[r.at:])
 	switch {
 	case n == 0:
@@ -191,10 +196,15 @@ func (r *avroReader) scalar(t *avroType) {
 
 func (r *avroReader) text() []byte {
 	s := r.take(r.long())
-	if !utf8.Valid(s) {
+	plain := jsondoc.PlainPrefix(s) == len(s)
+	if !plain && !utf8.Valid(s) {
 		r.fail(errUTF8)
 	}
-	if r.fail(admitString(&r.output, len(r.out), s)); r.err == nil {
+	switch r.fail(admitString(&r.output, len(r.out), s)); {
+	case r.err != nil:
+	case plain:
+		r.out = append(append(append(r.out, '"'), s...), '"')
+	default:
 		r.out = jsondoc.AppendString(r.out, s)
 	}
 	return s

@@ -2,7 +2,9 @@ package jsondoc
 
 import (
 	"encoding/base64"
+	"encoding/binary"
 	"math"
+	"math/bits"
 	"strconv"
 )
 
@@ -27,6 +29,24 @@ func AppendString[T string | []byte](dst []byte, s T) []byte {
 		}
 	}
 	return append(append(dst, s[from:]...), '"')
+}
+
+// PlainPrefix returns the number of bytes at the start of s that are ASCII and need no escape.
+func PlainPrefix(s []byte) int {
+	const ones = 0x0101010101010101
+	n := 0
+	for ; n+8 <= len(s); n += 8 {
+		word := binary.LittleEndian.Uint64(s[n:])
+		// A borrow can mark further bytes, but only after the first that is rightly marked.
+		marks := word | (word - ' '*ones) | (word ^ '"'*ones - ones) | (word ^ '\\'*ones - ones)
+		if marks &= 0x80 * ones; marks != 0 {
+			return n + bits.TrailingZeros64(marks)/8
+		}
+	}
+	for n < len(s) && s[n]-' ' < 0x80-' ' && s[n] != '"' && s[n] != '\\' {
+		n++
+	}
+	return n
 }
 
 // StringSize is the number of bytes that AppendString appends.

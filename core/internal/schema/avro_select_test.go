@@ -1,0 +1,183 @@
+package schema
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// avroSample is a random type with a generator of its payloads.
+type avroSample struct {
+	schema  string
+	payload func() []byte
+}
+
+type avroSampler struct {
+	*rand.Rand
+	records int
+}
+
+// long is sometimes padded, which an unchanged value must stay.
+func (r *avroSampler) long(n int64) []byte {
+	b := binary.AppendVarint(nil, n)
+	if r.IntN(12) == 0 {
+		b[len(b)-1] |= 0x80
+		b = append(b, 0)
+	}
+	return b
+}
+
+func (r *avroSampler) text() []byte {
+	s := strings.Repeat("abcdefg", 12)[:r.IntN(3)*r.IntN(40)]
+	if at := r.IntN(len(s) + 1); r.IntN(5) == 0 {
+		s = s[:at] + []string{`"`, `\`, "\n", "é", "\x7f"}[r.IntN(5)] + s[at:]
+	}
+	return append(r.long(int64(len(s))), s...)
+}
+
+func (r *avroSampler) record(depth int) avroSample {
+	var fields []string
+	var parts []avroSample
+	for i := range 1 + r.IntN(5) {
+		parts = append(parts, r.sample(depth+1))
+		fields = append(fields, fmt.Sprintf(`{"name":"f%d","type":%s}`, i, parts[i].schema))
+	}
+	r.records++
+	return avroSample{fmt.Sprintf(`{"type":"record","name":"R%d","fields":[%s]}`, r.records, strings.Join(fields, ",")), func() (b []byte) {
+		for _, part := range parts {
+			b = append(b, part.payload()...)
+		}
+		return b
+	}}
+}
+
+func (r *avroSampler) sample(depth int) avroSample {
+	switch kind := r.IntN(12 - 4*(depth/3)); kind {
+	case 0:
+		return avroSample{`"long"`, func() []byte { return r.long(r.Int64N(1<<r.IntN(50)) - 9) }}
+	case 1:
+		return avroSample{`"int"`, func() []byte { return r.long(r.Int64N(200)) }}
+	case 2:
+		return avroSample{`"double"`, func() []byte { return binary.LittleEndian.AppendUint64(nil, r.Uint64()) }}
+	case 3:
+		return avroSample{`{"type":"string","logicalType":"uuid"}`, r.text}
+	case 4:
+		return avroSample{`"bytes"`, r.text}
+	case 8:
+		return r.record(depth)
+	case 9, 10:
+		branch := avroSample{`"string"`, r.text}
+		if kind == 9 {
+			branch = r.record(depth)
+		}
+		return avroSample{`["null",` + branch.schema + `]`, func() []byte {
+			if r.IntN(4) == 0 {
+				return r.long(0)
+			}
+			return append(r.long(1), branch.payload()...)
+		}}
+	case 11:
+		item := r.sample(depth + 1)
+		return avroSample{`{"type":"array","items":` + item.schema + `}`, func() []byte {
+			return slices.Concat(r.long(2), item.payload(), item.payload(), r.long(0))
+		}}
+	}
+	return avroSample{`"string"`, r.text}
+}
+
+var jsonScalar = regexp.MustCompile(`:("([^"\\]|\\.)*"|null|-?\d+\b)`)
+
+// edit replaces some values of members.
+func (r *avroSampler) edit(text []byte) []byte {
+	replacements := []string{`"***"`, `"***"`, `"***"`, `""`, `"` + strings.Repeat("y", 70) + `"`, `"\u0041"`, `"ü"`, `null`, `7`, ` "a"`, `"a`}
+	return jsonScalar.ReplaceAllFunc(text, func(old []byte) []byte {
+		if r.IntN(4) > 0 {
+			return old
+		}
+		return []byte(":" + replacements[r.IntN(1+r.IntN(len(replacements)))])
+	})
+}
+
+// members returns an object with some members of another, which are in the order of their names. Those in changed differ.
+func members(all map[string]json.RawMessage, names []string, changed map[string][]byte) []byte {
+	var parts []string
+	for _, name := range names {
+		member := changed[name]
+		if member == nil {
+			member = fmt.Appendf(nil, "%q:%s", name, all[name])
+		}
+		parts = append(parts, string(member))
+	}
+	return []byte("{" + strings.Join(parts, ",") + "}")
+}
+
+func TestSelectionEqualsTheWholeConversion(t *testing.T) {
+	var w Scratch
+	spliced, refused := 0, 0
+	for seed := range uint64(400) {
+		r := &avroSampler{Rand: rand.New(rand.NewPCG(seed, 1))}
+		sample := r.record(0)
+		s := compiled(t, Avro, sample.schema)
+		var names, chosen []string
+		for i, f := range s.format.(*avroFormat).root.fields {
+			if names = append(names, f.name); r.IntN(2) == 0 || i == 0 && r.IntN(2) == 0 {
+				chosen = append(chosen, f.name)
+			}
+		}
+		selection := s.Select(chosen)
+		for range 30 {
+			value := framed(string(sample.payload()))
+			if r.IntN(8) == 0 {
+				value[headerSize+r.IntN(len(value)-headerSize)] ^= 1 << r.IntN(8)
+			}
+			whole, wholeErr := s.AppendJSON(nil, value)
+			part, err := selection.AppendJSON(&w, nil, value)
+			if fmt.Sprint(err) != fmt.Sprint(wholeErr) {
+				t.Fatalf("seed %d, %q: the error is %v, want %v", seed, value, err, wholeErr)
+			} else if err != nil {
+				refused++
+				continue
+			}
+			var all map[string]json.RawMessage
+			if err := json.Unmarshal(whole, &all); err != nil || !bytes.Equal(part, members(all, chosen, nil)) {
+				t.Fatalf("seed %d: %s of %s (%v)", seed, part, whole, err)
+			}
+			changed := map[string][]byte{}
+			for _, name := range chosen {
+				changed[name] = r.edit(fmt.Appendf(nil, "%q:%s", name, all[name]))
+			}
+			made := members(all, chosen, changed)
+			want, wantErr := s.Encode(&w, nil, members(all, names, changed), value)
+			got, err := selection.Encode(&w, nil, made, value)
+			if (err == nil) != (wantErr == nil) || err == nil && !bytes.Equal(got, want) {
+				t.Fatalf("seed %d: %s becomes %s:\n%q, %v; want\n%q, %v", seed, part, made, got, err, want, wantErr)
+			}
+			if _, ok := selection.splice(&w, nil, made, value[headerSize:]); ok && !bytes.Equal(got, value) {
+				spliced++
+			}
+		}
+	}
+	if spliced < 500 || refused < 100 {
+		t.Errorf("only %d edits were spliced, and %d values refused", spliced, refused)
+	}
+}
+
+func TestIsASCIINoticesEachByte(t *testing.T) {
+	for size := 8; size < 30; size++ {
+		for odd := range size {
+			in := bytes.Repeat([]byte{'a'}, size)
+			in[odd] = 0x80
+			for from := range size + 1 {
+				if got := isASCII(in, from, size); got != (from > odd) {
+					t.Fatalf("%q from %d: %t", in, from, got)
+				}
+			}
+		}
+	}
+}
