@@ -17,7 +17,7 @@ var leaves = []string{"core/errcode", "core/flow", "core/record", "raftstore/vfs
 var sharedInCore = []string{
 	"core/internal/awsauth", "core/internal/backoff", "core/internal/console", "core/internal/coordination", "core/internal/lookup",
 	"core/internal/outbound", "core/internal/remedy", "core/internal/schema", "core/internal/security", "core/internal/transforms",
-	"core/internal/sink", "core/internal/supervise", "core/internal/webhook",
+	"core/internal/sink", "core/internal/supervise", "core/internal/webhook", "core/internal/workers",
 }
 
 // belowBroker is what core/broker and its internal packages may import.

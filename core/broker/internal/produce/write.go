@@ -6,13 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/intake"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
+	"github.com/wasmill/wasmill/core/internal/workers"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
 )
@@ -59,16 +58,7 @@ func (r *produceRequest) produce(ctx context.Context, parts []transform.Part, ca
 		return nil, err
 	}
 	r.rewriting.Store(int32(len(writes)))
-	if len(writes) == 1 {
-		r.write(ctx, writes[0])
-	} else {
-		var g errgroup.Group
-		g.SetLimit(request.AppendParallelism)
-		for _, w := range writes {
-			g.Go(func() error { r.write(ctx, w); return nil })
-		}
-		_ = g.Wait() // outcomes carry their own errors
-	}
+	workers.Each(len(writes), request.AppendParallelism, func(i int) { r.write(ctx, writes[i]) })
 	r.Observer.Produced(r.topic.Name, &r.out.result)
 	result, err := r.out.finish()
 	return result, err

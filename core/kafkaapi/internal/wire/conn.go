@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/wasmill/wasmill/core/broker"
+	"github.com/wasmill/wasmill/core/internal/workers"
 )
 
 const (
@@ -27,6 +28,9 @@ const (
 	// A frame's memory starts at firstPart and grows by frameGrowth, so a client must send bytes to occupy it.
 	firstPart   = 64 << 10
 	frameGrowth = 16
+	// For earnedFor after a frame, the next one may start at earnedGrowth times its size, which saves a producer the copies.
+	earnedGrowth = 4
+	earnedFor    = time.Second
 
 	idleTimeout = 10 * time.Minute // Kafka's connections.max.idle.ms
 	// abandonAfter is how long after its last request the work of a disconnected client continues; see Request.Abandonable.
@@ -52,6 +56,7 @@ type conn struct {
 	last      chan struct{} // closed when the latest request is done
 	pipelined bool          // the latest request lets the next one overlap
 	requests  uint64
+	lastSize  int             // of the previous frame
 	latest    time.Time       // when the latest request arrived
 	wanted    context.Context // of abandonable requests
 }
@@ -216,15 +221,16 @@ func (c *conn) admit(a *API, r *Request) (err error) {
 // receive reads and decodes the rest of a request.
 func (c *conn) receive(a *API, r *Request) (Finish, error) {
 	m, size := &r.memory, r.size-prefixBytes
+	first := m.begin(size, c.lastSize, r.began.Sub(c.latest))
 	for had := 0; had < size; had = len(m.data) {
-		if err := m.grow(c.open, min(size, max(firstPart, had*frameGrowth))); err != nil {
+		if err := m.grow(c.open, min(size, max(first, had*frameGrowth))); err != nil {
 			return nil, err
 		}
 		if err := c.read(c.open, m.data[had:]); err != nil {
 			return nil, err
 		}
 	}
-	if !a.serves(r.Version) {
+	if c.lastSize = size; !a.serves(r.Version) {
 		r.Version = 0
 		return unsupportedVersions, nil
 	}
@@ -263,6 +269,7 @@ func (c *conn) start(a *API, r *Request, finish Finish) {
 	c.last, c.pipelined, c.latest = done, a.pipelined, r.began
 	go func() {
 		defer close(done)
+		workers.GrowStack()
 		sent := 0
 		err := guarded(func() error {
 			resp, err := finish(ctx)

@@ -1,10 +1,11 @@
 package wire
 
 import (
+	"cmp"
 	"fmt"
 	"runtime/debug"
 
-	"golang.org/x/sync/errgroup"
+	"github.com/wasmill/wasmill/core/internal/workers"
 )
 
 // panicError is a panic of a handler.
@@ -29,13 +30,7 @@ func guarded(f func() error) (err error) {
 // handler must return. The other calls are still made.
 func Each(n, limit int, f func(i int)) error {
 	call := func(i int) error { return guarded(func() error { f(i); return nil }) }
-	if n == 1 {
-		return call(0)
-	}
-	var g errgroup.Group
-	g.SetLimit(limit)
-	for i := range n {
-		g.Go(func() error { return call(i) })
-	}
-	return g.Wait()
+	errs := make([]error, n)
+	workers.Each(n, limit, func(i int) { errs[i] = call(i) })
+	return cmp.Or(errs...)
 }

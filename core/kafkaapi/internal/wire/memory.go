@@ -19,7 +19,8 @@ const (
 	// memoryWait is how long a request waits for memory before its connection is closed.
 	memoryWait = 15 * time.Second
 
-	maxPooledBits = 24
+	// A frame above 1<<alwaysPooledBits is pooled only if the budget holds four: the pools are outside it.
+	alwaysPooledBits, maxPooledBits = 24, 26
 )
 
 // framePools has a pool of *[]byte for each power of two.
@@ -66,10 +67,33 @@ func (m *frameMemory) hold(ctx context.Context, n int) error {
 	return nil
 }
 
+// classOf returns the pool for a frame of n bytes.
+func (m *frameMemory) classOf(n int) (class int, pooled bool) {
+	class = bits.Len(uint(n - 1))
+	return class, m.pipelined && class <= maxPooledBits && (class <= alwaysPooledBits || 4<<class <= m.budget.Limit())
+}
+
+// begin returns the first part of a frame that comes some time after an earlier one. A part above firstPart never waits for memory.
+func (m *frameMemory) begin(size, earlier int, after time.Duration) int {
+	part := min(size, earlier*earnedGrowth)
+	if part <= firstPart || after > earnedFor {
+		return firstPart
+	}
+	share := int64(part)
+	if class, pooled := m.classOf(part); pooled {
+		share = 1 << class
+	}
+	if share = m.budget.Clip(share); !m.budget.TryAcquire(share) {
+		return firstPart
+	}
+	m.held = share
+	return part
+}
+
 // grow extends the frame to n bytes.
 func (m *frameMemory) grow(ctx context.Context, n int) error {
-	class := bits.Len(uint(n - 1))
-	if !m.pipelined || class > maxPooledBits {
+	class, pooled := m.classOf(n)
+	if !pooled {
 		err := m.hold(ctx, n)
 		if err == nil {
 			m.replace(make([]byte, n), nil)
