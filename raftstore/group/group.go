@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"sync"
 	"syscall"
 
@@ -67,7 +66,7 @@ func (h *History) start() (*Group, error) {
 	}
 	config := o.raftConfig()
 	config.NotifyCh = g.notify
-	o.FSM = guardFSM(o.FSM, failures, peers.payloads, peers.announce)
+	o.FSM = guardFSM(o.FSM, failures, peers.payloads, peers.applied)
 	o.Log = raftLog{LogStore: o.Log, guard: failures, start: read, peers: peers}
 	lost, err := storedLoss(o.Stable)
 	if err != nil {
@@ -155,7 +154,7 @@ func (g *Group) watch() {
 		case now := <-g.notify:
 			setLeads(now)
 		case <-g.observed:
-			g.peers.payloads.recent.dropBefore(math.MaxUint64) // without a quorum they would stay
+			g.peers.payloads.recent.dropAfter(g.raft.CommitIndex()) // without a quorum they would stay
 			g.wakeWaiters()
 		case <-g.stop:
 			setLeads(false)

@@ -20,6 +20,7 @@ const (
 type HeadLog interface {
 	raft.LogStore
 	// GetHead is GetLog, but leaves out Data and Extensions if these are more than most bytes: whole is false then.
+	// It may also leave out smaller ones.
 	GetHead(index uint64, most int, out *raft.Log) (whole bool, err error)
 }
 
@@ -28,7 +29,7 @@ var unread = []byte{0}
 
 func isUnread(e *raft.Log) bool { return len(e.Data) == 1 && &e.Data[0] == &unread[0] }
 
-// getHead reads an entry, without its data if that is large and the log can do so. Raft itself reads what its own entries say.
+// getHead reads an entry, without its data if the log leaves that out. Raft itself reads what its own entries say.
 func getHead(log raft.LogStore, index uint64, out *raft.Log) error {
 	heads, ok := log.(HeadLog)
 	if !ok {

@@ -77,6 +77,9 @@ type Timing struct {
 	// Idle is how long after its last entry a group counts as idle, and the interval between its heartbeats from then on.
 	// It is at most half of Lease. With zero, a group is never idle.
 	Idle time.Duration
+	// Busy is the greatest interval between the commits of a busy group. Its leader waits that long for an entry that carries
+	// the commit index, instead of a few milliseconds, so its followers apply entries later. With zero, a group is never busy.
+	Busy time.Duration
 }
 
 // A follower takes its leader for lost after one to two times Heartbeat without a sign of it, and two of them seldom stand
@@ -144,6 +147,7 @@ func (t Timing) WithDefaults() Timing {
 		Lease:     cmp.Or(t.Lease, defaultLease),
 		Commit:    cmp.Or(t.Commit, defaultCommit),
 		Idle:      t.Idle,
+		Busy:      t.Busy,
 	}
 }
 

@@ -26,6 +26,7 @@ type peers struct {
 	stall    *stall
 	pace     pace
 	activity activity
+	tempo    tempo
 	raft     atomic.Pointer[raft.Raft]
 	mayStand func() bool // false while the server could not vote for itself
 	sender   raft.RPCHeader
@@ -76,6 +77,7 @@ func newPeers(o Options, failures *guard) *peers {
 	}
 	p.mayStand = func() bool { return MayVote(o.Stable, o.Log, o.Snapshots) }
 	p.pace.base = o.Timing.Election
+	p.tempo.busy = o.Timing.Busy
 	p.activity.idleAfter = o.Timing.Idle
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	if t, ok := o.Transport.(acknowledging); ok {
@@ -89,6 +91,7 @@ func newPeers(o Options, failures *guard) *peers {
 func (p *peers) stored(entries []*raft.Log) {
 	p.newest.Store(entries[len(entries)-1].Index)
 	p.activity.note()
+	p.tempo.noteStored(entries)
 	for _, e := range entries {
 		if e.Type == raft.LogNoop {
 			p.began.Store(e.Index)
@@ -209,6 +212,12 @@ func (p *peers) learns(id raft.ServerID) bool {
 	})
 }
 
+// applied is announce for entries that the state machine has got.
+func (p *peers) applied() {
+	p.tempo.noteApplied()
+	p.announce()
+}
+
 // announce has the followers told what is committed, if this server leads and sends no entries soon.
 func (p *peers) announce() {
 	if !p.leads() {
@@ -223,7 +232,7 @@ func (p *peers) announce() {
 	p.pending = true
 	p.work.Add(1)
 	committed := r.CommitIndex()
-	time.AfterFunc(pushDelay, func() {
+	time.AfterFunc(max(pushDelay, p.tempo.patience()), func() {
 		defer p.work.Done()
 		p.push(r, committed)
 	})

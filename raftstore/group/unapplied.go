@@ -12,7 +12,10 @@ import (
 // unappliedBytes bounds the entries that one group keeps in memory.
 const unappliedBytes = 8 << 20
 
-// unapplied keeps large entries in memory from when they are stored until they are applied. In that time a leader sends each to
+// keptBytes is about the memory of an entry.
+func keptBytes(e *raft.Log) int { return 128 + payloadBytes(e) }
+
+// unapplied keeps commands in memory from when they are stored until they are applied. In that time a leader sends each to
 // every follower, and a follower hands it to the state machine; each of these would else read and check it again.
 //
 // An entry is looked up by the index and the term that the log has given for it. These two decide its content (Log Matching,
@@ -29,7 +32,7 @@ func payloadBytes(e *raft.Log) int { return len(e.Data) + len(e.Extensions) }
 // its request when a majority has them, while a slower follower may still be sent them.
 func (u *unapplied) keep(entries []*raft.Log, borrowed bool) {
 	for _, e := range entries {
-		if size := payloadBytes(e); size <= largeBytes || size > unappliedBytes {
+		if e.Type != raft.LogCommand || keptBytes(e) > unappliedBytes {
 			continue
 		}
 		own := *e
@@ -48,10 +51,10 @@ func (u *unapplied) add(e *raft.Log) bool {
 	defer u.mu.Unlock()
 	i, _ := u.searchLocked(e.Index)
 	u.deleteLocked(i, len(u.entries))
-	if u.bytes+payloadBytes(e) > unappliedBytes {
+	if u.bytes+keptBytes(e) > unappliedBytes {
 		return false
 	}
-	u.entries, u.bytes = append(u.entries, e), u.bytes+payloadBytes(e)
+	u.entries, u.bytes = append(u.entries, e), u.bytes+keptBytes(e)
 	return true
 }
 
@@ -73,13 +76,26 @@ func (u *unapplied) dropBefore(index uint64) {
 	u.deleteLocked(0, i)
 }
 
+// dropAfter forgets the entries after an index.
+func (u *unapplied) dropAfter(index uint64) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	i, _ := u.searchLocked(index + 1)
+	u.deleteLocked(i, len(u.entries))
+}
+
 func (u *unapplied) searchLocked(index uint64) (i int, found bool) {
 	return slices.BinarySearchFunc(u.entries, index, func(e *raft.Log, index uint64) int { return cmp.Compare(e.Index, index) })
 }
 
 func (u *unapplied) deleteLocked(from, to int) {
 	for _, e := range u.entries[from:to] {
-		u.bytes -= payloadBytes(e)
+		u.bytes -= keptBytes(e)
 	}
-	u.entries = slices.Delete(u.entries, from, to)
+	if from == 0 && to < len(u.entries) { // moving the rest for each applied entry would take quadratic time
+		clear(u.entries[:to])
+		u.entries = u.entries[to:]
+	} else {
+		u.entries = slices.Delete(u.entries, from, to)
+	}
 }

@@ -38,11 +38,14 @@ func TestUnappliedEntriesAreBounded(t *testing.T) {
 	for index := range uint64(10) {
 		u.keep([]*raft.Log{largeEntry(1+index, 1)}, false)
 	}
-	if u.bytes != unappliedBytes {
+	if each := keptBytes(largeEntry(1, 1)); u.bytes != unappliedBytes/each*each {
 		t.Errorf("%d bytes are kept", u.bytes)
 	}
-	if u.dropBefore(3); u.get(2, 1) != nil || u.get(3, 1) == nil {
+	if u.dropBefore(2); u.get(1, 1) != nil || u.get(2, 1) == nil || u.get(3, 1) == nil {
 		t.Error("not those that were applied are dropped")
+	}
+	if u.dropAfter(2); u.get(2, 1) == nil || u.get(3, 1) != nil {
+		t.Error("not those that are uncommitted are dropped")
 	}
 	if u.dropBefore(math.MaxUint64); u.bytes != 0 {
 		t.Errorf("%d bytes are left", u.bytes)

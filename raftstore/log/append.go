@@ -62,6 +62,7 @@ type appender struct {
 	syncer      *syncer
 	maintenance *maintenance
 	cache       *SegmentCache
+	recent      *recentHeads
 	journal     *Journal               // may be nil
 	observer    Observer               // may be nil
 	onRoll      func(lastIndex uint64) // may be nil
@@ -240,6 +241,7 @@ func (a *appender) appendLocked(headers []frameHeader, entries []*raft.Log) (int
 		tail.size += h.size()
 		tail.lastIndex, tail.lastTerm, tail.nextOffset = h.index, h.term, h.nextOffset
 		tail.maxTimestamp = max(tail.maxTimestamp, h.maxTimestamp)
+		a.recent.add(s, h)
 		n++
 	}
 	if n == 0 {

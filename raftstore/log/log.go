@@ -157,7 +157,7 @@ func newLog(fsys vfs.FS, dir string, o Options) *Log {
 	}
 	l.appender = appender{
 		head: h, list: list, allocator: &l.allocator, syncer: &l.syncer, maintenance: &l.maintenance,
-		cache: o.Cache, journal: o.Journal, observer: o.Observer, onRoll: o.OnRoll,
+		cache: o.Cache, recent: &l.reader.recent, journal: o.Journal, observer: o.Observer, onRoll: o.OnRoll,
 	}
 	l.eraser = eraser{removeMu: &l.removeMu, head: h, list: list, files: files, allocator: &l.allocator}
 	l.close = sync.OnceValue(l.shutdown)

@@ -17,6 +17,7 @@ type reader struct {
 
 	readersClosed atomic.Bool // set together with head.closed
 	cursor        readCursor
+	recent        recentHeads
 }
 
 // retrying runs a read with the present state, and again with a newer one if the read failed because the log

@@ -31,12 +31,22 @@ const baseEntry raft.LogType = 0xff
 //
 // For every other index that the log does not hold it returns raft.ErrLogNotFound itself, not wrapped.
 func (rd *reader) GetLog(index uint64, out *raft.Log) error {
-	_, err := rd.GetHead(index, math.MaxInt, out)
+	_, err := rd.readEntry(index, math.MaxInt, out)
 	return err
 }
 
-// GetHead is GetLog, but leaves out Data and Extensions if these are more than most bytes: whole is false then.
+// GetHead is GetLog, but leaves out Data and Extensions if these are more than most bytes, or if it has the rest of the entry
+// in memory: whole is false then.
 func (rd *reader) GetHead(index uint64, most int, out *raft.Log) (whole bool, err error) {
+	st := rd.list.state.Load()
+	if first, last := st.bounds(); first != 0 && first <= index && index <= last && !rd.readersClosed.Load() &&
+		rd.recent.get(st.segmentOfIndex(index), index, out) {
+		return false, nil
+	}
+	return rd.readEntry(index, most, out)
+}
+
+func (rd *reader) readEntry(index uint64, most int, out *raft.Log) (whole bool, err error) {
 	err = rd.retrying(func(st *logState) (err error) {
 		whole, err = rd.getHead(st, index, most, out)
 		return err

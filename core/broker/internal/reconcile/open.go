@@ -30,6 +30,7 @@ const ReadyWait = 30 * time.Second
 // long ones save most of what an idle partition costs, its heartbeats.
 var patient = group.Timing{
 	Heartbeat: 4 * time.Second, Election: 4 * time.Second, Lease: 4 * time.Second, Commit: 4 * time.Second, Idle: 2 * time.Second,
+	Busy: 200 * time.Millisecond,
 }
 
 // Opener opens and removes the partitions of this broker.
