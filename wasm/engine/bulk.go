@@ -29,26 +29,30 @@ func (c *call) needRecord() {
 	}
 }
 
-// Bulk is Process for records with in.Times and a module that exports abi.ExportBulk. The call's metrics and log lines count only
-// if accept returns true for its actions. Otherwise, and after an error, the caller must undo the changes to the state. A failure
-// concerns no record, and is neither logged nor counted.
-func (p *Pool) Bulk(
-	ctx context.Context, in *abi.Input, use *Usage, arena *abi.Arena, dst []abi.Action, accept func([]abi.Action) bool,
-) ([]abi.Action, error) {
+// BulkAnswer takes the result of Pool.Bulk.
+type BulkAnswer struct {
+	Actions []abi.Action // those of the call are appended
+	// Accept decides whether the call counts, with its metrics and log lines.
+	Accept func([]abi.Action) bool
+}
+
+// Bulk is Process for records with in.Times and a module that exports abi.ExportBulk. Unless the answer is accepted, the caller must
+// undo the changes to the state. A failure concerns no record, and is neither logged nor counted.
+func (p *Pool) Bulk(ctx context.Context, in *abi.Input, use *Usage, arena *abi.Arena, answer *BulkAnswer) error {
 	instance, size, err := p.prepare(ctx, in, use)
 	if err != nil {
-		return dst, err
+		return err
 	}
 	begin, c := time.Now(), instance.call
 	c.tank.fill(ctx, OutOfFuelError{Limit: max(p.key.limits.FuelPerRecord/bulkFuelShare, 1)}, begin)
 	c.notes.hold = true
 	limits := p.limits
 	limits.MaxOutputBytes = min(limits.MaxOutputBytes, bulkOutputBytes)
-	dst, err = instance.run(in, size, limits, arena, dst)
+	answer.Actions, err = instance.run(in, size, limits, arena, answer.Actions)
 	took := time.Since(begin)
 	use.add(c.tank.used(), took, nil)
 	use.charge(&c.tank)
-	if err == nil && accept(dst) {
+	if err == nil && answer.Accept(answer.Actions) {
 		c.notes.pass(c.sandbox)
 		p.sandbox.observer.Call(p.key.label, took, len(in.Records), size, nil)
 	} else {
@@ -57,9 +61,9 @@ func (p *Pool) Bulk(
 	if err != nil {
 		p.code.probation.discard(ctx, instance)
 		p.release(nil)
-		return dst, err
+		return err
 	}
 	p.code.probation.pass(instance)
 	p.releaseFor(use, instance)
-	return dst, nil
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
+	"github.com/wasmill/wasmill/wasm/engine"
 )
 
 // A module that exports abi.ExportBulk is offered several records at once, between which no timer is due. If it takes
@@ -26,9 +27,9 @@ const (
 
 // mayOffer reports whether the current stage gets offers. They change where ErrSplit divides an input, and so the clock and the
 // random bytes of stateless stages, which a replay must repeat.
-func (r *run) mayOffer() bool {
-	return r.current.takesBulk && r.in.Trial == nil && !r.state.NoOffers &&
-		!slices.ContainsFunc(r.pipeline.stages, func(s *stage) bool { return s.dependsOnCall && !s.stateful })
+func (s *statefulRun) mayOffer() bool {
+	return s.current.takesBulk && s.in.Trial == nil && !s.state.NoOffers &&
+		!slices.ContainsFunc(s.pipeline.stages, func(other *stage) bool { return other.dependsOnCall && !other.stateful })
 }
 
 // offerPace keeps the work for declined offers in proportion to the records that were taken.
@@ -168,12 +169,12 @@ func (o *offerer) call(records []record.Record) (n int) {
 	in := &s.call
 	in.Records, in.Times, in.BaseTimestamp = records, o.times[:len(records)], records[0].Timestamp
 	s.st.Begin(math.MinInt64)
-	var err error
-	s.out.offered, err = s.current.pool.Bulk(s.ctx, in, &s.use, &s.out.arena, s.out.offered[:0], func(actions []abi.Action) bool {
+	answer := engine.BulkAnswer{Actions: s.out.offered[:0], Accept: func(actions []abi.Action) bool {
 		n = o.acceptable(len(records), actions)
 		return n == len(records)
-	})
-	if in.Times, o.actions = nil, s.out.offered; err != nil { // if the cause lasts, a record's own call reports it
+	}}
+	err := s.current.pool.Bulk(s.ctx, in, &s.use, &s.out.arena, &answer)
+	if in.Times, o.actions, s.out.offered = nil, answer.Actions, answer.Actions; err != nil { // if the cause lasts, a record's own call reports it
 		o.backoff = maxBackoff
 	}
 	if n < len(records) {

@@ -127,7 +127,7 @@ func (r *run) statefulCalls() error {
 		run: r, st: st, one: set{sources: []int32{-1}, intact: []bool{false}, timed: []bool{false}},
 		followed: r.current.timing.Known && r.current.stateName != names[len(names)-1],
 	}
-	if len(all.records) >= minOffer && r.mayOffer() {
+	if len(all.records) >= minOffer && s.mayOffer() {
 		s.offerer = &offerer{stage: &s, input: &all, offerPace: r.current.offers.load()}
 		defer func() { r.current.offers.store(s.offerer.offerPace) }()
 	}
