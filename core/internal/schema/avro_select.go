@@ -8,25 +8,19 @@ import (
 	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
 )
 
-// maxSelectedBytes is the largest payload of which a Selection converts only a part.
-const maxSelectedBytes = 16 << 10
-
-// Selection converts only some top-level fields of Avro records to JSON and back, and validates the others. A value
-// that is large or may be invalid is converted whole, so errors are those of the Schema. It is safe for concurrent use.
-type Selection struct {
+// avroSelection is the Selection of an Avro record.
+type avroSelection struct {
 	whole     *avroFormat
 	part      avroFormat // a record of the selected fields
 	positions []int      // of those in the whole record, ascending
 }
 
-// Select returns a Selection of the fields with one of the names, or nil if the schema does not allow one.
-func (s *Schema) Select(names []string) *Selection {
-	f, ok := s.format.(*avroFormat)
-	if !ok || f.root.kind != avroRecord {
+func (f *avroFormat) selection(names []string) Selection {
+	if f.root.kind != avroRecord {
 		return nil
 	}
 	root := &avroType{kind: avroRecord, name: f.root.name, positions: map[string]int{}}
-	sel := &Selection{whole: f, part: avroFormat{root: root}}
+	sel := &avroSelection{whole: f, part: avroFormat{root: root}}
 	for _, name := range names {
 		if at, ok := f.root.positions[name]; ok && !slices.Contains(sel.positions, at) {
 			sel.positions = append(sel.positions, at)
@@ -43,16 +37,8 @@ func (s *Schema) Select(names []string) *Selection {
 	return sel
 }
 
-// Select is Schema.Select. It returns nil if a field is renamed, or may be.
-func (r *Renames) Select(names []string) *Selection {
-	if r.root != nil || r.err != nil || r.needsHistory() {
-		return nil
-	}
-	return r.schema.Select(names)
-}
-
-// AppendJSON is Schema.AppendJSONWithin for the selected fields.
-func (s *Selection) AppendJSON(w *Scratch, dst, value []byte) ([]byte, error) {
+// AppendJSON implements Selection.
+func (s *avroSelection) AppendJSON(w *Scratch, dst, value []byte) ([]byte, error) {
 	payload := value[headerSize:]
 	if !s.split(w, payload) {
 		return s.whole.appendJSON(w.Meter, dst, payload)
@@ -62,8 +48,8 @@ func (s *Selection) AppendJSON(w *Scratch, dst, value []byte) ([]byte, error) {
 	return r.all(s.part.root)
 }
 
-// Encode is Schema.Encode for text that was made from the result of AppendJSON.
-func (s *Selection) Encode(w *Scratch, dst, text, original []byte) (_ []byte, err error) {
+// Encode implements Selection.
+func (s *avroSelection) Encode(w *Scratch, dst, text, original []byte) (_ []byte, err error) {
 	dst, payload := append(dst, original[:headerSize]...), original[headerSize:]
 	used := w.Meter.Used()
 	if spliced, ok := s.splice(w, dst, text, payload); ok {
@@ -92,7 +78,7 @@ func (s *Selection) Encode(w *Scratch, dst, text, original []byte) (_ []byte, er
 }
 
 // splice is Encode for the edits that avroSplicer can follow. AppendJSON has validated the fields after the selected ones.
-func (s *Selection) splice(w *Scratch, dst, text, payload []byte) (_ []byte, ok bool) {
+func (s *avroSelection) splice(w *Scratch, dst, text, payload []byte) (_ []byte, ok bool) {
 	if len(s.positions) == 0 || len(text) > maxSelectedBytes || !s.locate(w, payload, s.positions[len(s.positions)-1]+1) ||
 		w.Meter.Charge(growth*(len(payload)+len(text))) != nil {
 		return nil, false
@@ -105,7 +91,7 @@ func (s *Selection) splice(w *Scratch, dst, text, payload []byte) (_ []byte, ok 
 }
 
 // gather puts the bytes of the fields that split has found into w.part.
-func (*Selection) gather(w *Scratch, payload []byte) {
+func (*avroSelection) gather(w *Scratch, payload []byte) {
 	w.part = w.part[:0]
 	for _, field := range w.selected {
 		w.part = append(w.part, payload[field.From:field.To]...)
@@ -114,13 +100,13 @@ func (*Selection) gather(w *Scratch, payload []byte) {
 
 // split puts the ranges of the selected fields into w.selected. It returns false unless the whole payload certainly converts
 // to JSON.
-func (s *Selection) split(w *Scratch, payload []byte) bool {
+func (s *avroSelection) split(w *Scratch, payload []byte) bool {
 	all := len(s.whole.root.fields)
 	return s.locate(w, payload, all) && int(w.bounds[all]) == len(payload)
 }
 
 // locate is split for the first n fields, which include the selected ones.
-func (s *Selection) locate(w *Scratch, payload []byte, n int) bool {
+func (s *avroSelection) locate(w *Scratch, payload []byte, n int) bool {
 	if len(payload) > maxSelectedBytes {
 		return false
 	}

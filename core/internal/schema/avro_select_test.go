@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"regexp"
 	"slices"
@@ -18,13 +20,13 @@ type avroSample struct {
 	payload func() []byte
 }
 
-type avroSampler struct {
+type sampler struct {
 	*rand.Rand
 	records int
 }
 
 // long is sometimes padded, which an unchanged value must stay.
-func (r *avroSampler) long(n int64) []byte {
+func (r *sampler) long(n int64) []byte {
 	b := binary.AppendVarint(nil, n)
 	if r.IntN(12) == 0 {
 		b[len(b)-1] |= 0x80
@@ -33,15 +35,20 @@ func (r *avroSampler) long(n int64) []byte {
 	return b
 }
 
-func (r *avroSampler) text() []byte {
+func (r *sampler) word() string {
 	s := strings.Repeat("abcdefg", 12)[:r.IntN(3)*r.IntN(40)]
 	if at := r.IntN(len(s) + 1); r.IntN(5) == 0 {
 		s = s[:at] + []string{`"`, `\`, "\n", "é", "\x7f"}[r.IntN(5)] + s[at:]
 	}
+	return s
+}
+
+func (r *sampler) text() []byte {
+	s := r.word()
 	return append(r.long(int64(len(s))), s...)
 }
 
-func (r *avroSampler) record(depth int) avroSample {
+func (r *sampler) record(depth int) avroSample {
 	var fields []string
 	var parts []avroSample
 	for i := range 1 + r.IntN(5) {
@@ -57,7 +64,7 @@ func (r *avroSampler) record(depth int) avroSample {
 	}}
 }
 
-func (r *avroSampler) sample(depth int) avroSample {
+func (r *sampler) sample(depth int) avroSample {
 	switch kind := r.IntN(12 - 4*(depth/3)); kind {
 	case 0:
 		return avroSample{`"long"`, func() []byte { return r.long(r.Int64N(1<<r.IntN(50)) - 9) }}
@@ -94,7 +101,7 @@ func (r *avroSampler) sample(depth int) avroSample {
 var jsonScalar = regexp.MustCompile(`:("([^"\\]|\\.)*"|null|-?\d+\b)`)
 
 // edit replaces some values of members.
-func (r *avroSampler) edit(text []byte) []byte {
+func (r *sampler) edit(text []byte) []byte {
 	replacements := []string{`"***"`, `"***"`, `"***"`, `""`, `"` + strings.Repeat("y", 70) + `"`, `"\u0041"`, `"ü"`, `null`, `7`, ` "a"`, `"a`}
 	return jsonScalar.ReplaceAllFunc(text, func(old []byte) []byte {
 		if r.IntN(4) > 0 {
@@ -117,16 +124,40 @@ func members(all map[string]json.RawMessage, names []string, changed map[string]
 	return []byte("{" + strings.Join(parts, ",") + "}")
 }
 
-func TestSelectionEqualsTheWholeConversion(t *testing.T) {
+// compareEdit requires that a Selection shows the chosen members of a valid value, and encodes a random edit of them as the
+// Schema does. It returns the edit and its encoding.
+func (r *sampler) compareEdit(t *testing.T, s *Schema, selection Selection, value []byte, chosen []string) (made, encoded []byte) {
+	t.Helper()
+	var w Scratch
+	var all map[string]json.RawMessage
+	whole, wholeErr := s.AppendJSON(nil, value)
+	part, err := selection.AppendJSON(&w, nil, value)
+	if err = errors.Join(err, wholeErr, json.Unmarshal(whole, &all)); err != nil || !bytes.Equal(part, members(all, chosen, nil)) {
+		t.Fatalf("%s: %s of %s (%v)", s.Text, part, whole, err)
+	}
+	changed := map[string][]byte{}
+	for _, name := range chosen {
+		changed[name] = r.edit(fmt.Appendf(nil, "%q:%s", name, all[name]))
+	}
+	made = members(all, chosen, changed)
+	want, wantErr := s.Encode(&w, nil, members(all, slices.Sorted(maps.Keys(all)), changed), value)
+	encoded, err = selection.Encode(&w, nil, made, value)
+	if (err == nil) != (wantErr == nil) || err == nil && !bytes.Equal(encoded, want) {
+		t.Fatalf("%s: %s becomes %s:\n%q, %v; want\n%q, %v", s.Text, part, made, encoded, err, want, wantErr)
+	}
+	return made, encoded
+}
+
+func TestAvroSelectionEqualsTheWholeConversion(t *testing.T) {
 	var w Scratch
 	spliced, refused := 0, 0
 	for seed := range uint64(400) {
-		r := &avroSampler{Rand: rand.New(rand.NewPCG(seed, 1))}
+		r := &sampler{Rand: rand.New(rand.NewPCG(seed, 1))}
 		sample := r.record(0)
 		s := compiled(t, Avro, sample.schema)
-		var names, chosen []string
+		var chosen []string
 		for i, f := range s.format.(*avroFormat).root.fields {
-			if names = append(names, f.name); r.IntN(2) == 0 || i == 0 && r.IntN(2) == 0 {
+			if r.IntN(2) == 0 || i == 0 && r.IntN(2) == 0 {
 				chosen = append(chosen, f.name)
 			}
 		}
@@ -136,29 +167,16 @@ func TestSelectionEqualsTheWholeConversion(t *testing.T) {
 			if r.IntN(8) == 0 {
 				value[headerSize+r.IntN(len(value)-headerSize)] ^= 1 << r.IntN(8)
 			}
-			whole, wholeErr := s.AppendJSON(nil, value)
-			part, err := selection.AppendJSON(&w, nil, value)
+			_, wholeErr := s.AppendJSON(nil, value)
+			_, err := selection.AppendJSON(&w, nil, value)
 			if fmt.Sprint(err) != fmt.Sprint(wholeErr) {
 				t.Fatalf("seed %d, %q: the error is %v, want %v", seed, value, err, wholeErr)
 			} else if err != nil {
 				refused++
 				continue
 			}
-			var all map[string]json.RawMessage
-			if err := json.Unmarshal(whole, &all); err != nil || !bytes.Equal(part, members(all, chosen, nil)) {
-				t.Fatalf("seed %d: %s of %s (%v)", seed, part, whole, err)
-			}
-			changed := map[string][]byte{}
-			for _, name := range chosen {
-				changed[name] = r.edit(fmt.Appendf(nil, "%q:%s", name, all[name]))
-			}
-			made := members(all, chosen, changed)
-			want, wantErr := s.Encode(&w, nil, members(all, names, changed), value)
-			got, err := selection.Encode(&w, nil, made, value)
-			if (err == nil) != (wantErr == nil) || err == nil && !bytes.Equal(got, want) {
-				t.Fatalf("seed %d: %s becomes %s:\n%q, %v; want\n%q, %v", seed, part, made, got, err, want, wantErr)
-			}
-			if _, ok := selection.splice(&w, nil, made, value[headerSize:]); ok && !bytes.Equal(got, value) {
+			made, got := r.compareEdit(t, s, selection, value, chosen)
+			if _, ok := selection.(*avroSelection).splice(&w, nil, made, value[headerSize:]); ok && !bytes.Equal(got, value) {
 				spliced++
 			}
 		}

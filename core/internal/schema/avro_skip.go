@@ -8,9 +8,6 @@ import (
 	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
 )
 
-// valueBytes is the JSON of the longest number, with separators.
-const valueBytes = 32
-
 // avroSkipper skips values. It accepts only what avroReader accepts, but refuses unusual decimals and values whose JSON
 // may exceed the budget.
 type avroSkipper struct {

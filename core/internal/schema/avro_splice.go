@@ -13,30 +13,14 @@ type avroSplicer struct {
 	*Scratch
 	rendered output // of Scratch.text
 	original avroSkipper
-	copied   int    // the bytes of the original before this offset are in out, or are replaced
-	rest     []byte // of the JSON
+	copied   int // the bytes of the original before this offset are in out, or are replaced
+	rest     jsondoc.Cursor
 	out      []byte
-}
-
-func (s *avroSplicer) expect(c byte) bool {
-	if len(s.rest) == 0 || s.rest[0] != c {
-		return false
-	}
-	s.rest = s.rest[1:]
-	return true
-}
-
-func (s *avroSplicer) expectText(text string) bool {
-	if len(s.rest) < len(text) || string(s.rest[:len(text)]) != text {
-		return false
-	}
-	s.rest = s.rest[len(text):]
-	return true
 }
 
 // record takes the fields from their places in the original, or from the current offset on if places is nil.
 func (s *avroSplicer) record(t *avroType, places []jsondoc.Span) bool {
-	if !s.expect('{') {
+	if !s.rest.SkipByte('{') {
 		return false
 	}
 	for i := range t.fields {
@@ -44,11 +28,11 @@ func (s *avroSplicer) record(t *avroType, places []jsondoc.Span) bool {
 		if places != nil {
 			s.original.at = int(places[i].From)
 		}
-		if i > 0 && !s.expect(',') || !s.expectText(f.key) || !s.expect(':') || !s.value(f.typ) {
+		if i > 0 && !s.rest.SkipByte(',') || !jsondoc.Skip(&s.rest, f.key) || !s.rest.SkipByte(':') || !s.value(f.typ) {
 			return false
 		}
 	}
-	return s.expect('}')
+	return s.rest.SkipByte('}')
 }
 
 func (s *avroSplicer) value(t *avroType) bool {
@@ -57,15 +41,14 @@ func (s *avroSplicer) value(t *avroType) bool {
 		branch, _ := k.long()
 		t = t.branches[branch]
 	}
-	switch {
-	case t.kind == avroRecord:
+	switch t.kind {
+	case avroRecord:
 		return s.record(t, nil)
-	case t.kind == avroString && len(s.rest) > 0 && s.rest[0] == '"':
-		if end := 1 + jsondoc.PlainPrefix(s.rest[1:]); end < len(s.rest) && s.rest[end] == '"' {
-			made := s.rest[1:end]
-			s.rest = s.rest[end+1:]
+	case avroString:
+		if made, ok := s.rest.PlainString(); ok {
 			return s.replace(t, made)
 		}
+	default:
 	}
 	return s.unchanged(t)
 }
@@ -89,11 +72,7 @@ func (s *avroSplicer) unchanged(t *avroType) bool {
 	r := avroReader{in: k.in, at: k.at, out: s.text[:0], output: s.rendered}
 	r.value(t, jsondoc.Span{}, 1)
 	s.text, s.rendered, k.at = r.out, r.output, r.at
-	if r.err != nil || len(s.rest) < len(r.out) || string(s.rest[:len(r.out)]) != string(r.out) {
-		return false
-	}
-	s.rest = s.rest[len(r.out):]
-	return true
+	return r.err == nil && jsondoc.Skip(&s.rest, r.out)
 }
 
 // finish returns the payload, if the JSON has ended.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
@@ -26,6 +27,8 @@ type protoFormat struct {
 	mixed bool
 	// unordered is set for a text that a release without stored descriptors may have printed from a descriptor.
 	unordered bool
+	// firstPlan returns that of the first message, which must exist.
+	firstPlan func() *protoPlan
 }
 
 // compileProto accepts the text of a .proto file, or its descriptor in base64, which librdkafka's clients send.
@@ -48,6 +51,7 @@ func compileProto(m *workmem.Meter, source Source) (*Schema, error) {
 		return nil, err
 	}
 	f := &protoFormat{file: linked.file, extensions: extensionsOf(linked.file), unordered: registered == unordered}
+	f.firstPlan = sync.OnceValue(func() *protoPlan { return planOf(f.file.Messages().Get(0)) })
 	f.indexing, f.mixed = indexingOf(registered, linked, f.unordered), isMixed(linked.file.Messages())
 	s := &Schema{Text: source.Text, Registered: source.Registered, Flaw: linked.flaw, format: f, identity: []byte(unordered)}
 	s.bytes = kept

@@ -17,6 +17,11 @@ import (
 
 // encode applies the differences between two JSON forms to the original message, which keeps its unknown fields.
 func (f *protoFormat) encode(w *Scratch, dst, text, original []byte) ([]byte, error) {
+	return f.encodeSome(w, dst, text, original, nil)
+}
+
+// encodeSome is encode for JSON that has only the chosen fields of the message, by their indexes. nil chooses all.
+func (f *protoFormat) encodeSome(w *Scratch, dst, text, original []byte, chosen []bool) ([]byte, error) {
 	if err := index(w.Meter, &w.made, text); err != nil {
 		return nil, err
 	}
@@ -35,8 +40,17 @@ func (f *protoFormat) encode(w *Scratch, dst, text, original []byte) ([]byte, er
 	if err := w.Meter.Charge(pairingBytes*max(len(w.made.Nodes), len(w.old.Nodes)) + 2*(len(text)+len(original))); err != nil {
 		return nil, err
 	}
+	others := map[protoreflect.FieldDescriptor]protoreflect.Value{}
+	for i, isChosen := range chosen {
+		if fd := m.Descriptor().Fields().Get(i); !isChosen && m.Has(fd) {
+			others[fd] = m.Get(fd)
+		}
+	}
 	if err := (protoEditor{f.extensions, w.Meter}).updateMessage(m, w.made.Root(), w.old.Root()); err != nil {
 		return nil, err
+	}
+	for fd, value := range others {
+		m.Set(fd, value)
 	}
 	out, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend(append(dst, indexes...), m)
 	if err == nil && (len(out) > maxProtoFields || len(w.made.Nodes) > maxProtoDepth) { // it may exceed a limit now

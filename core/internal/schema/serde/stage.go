@@ -97,7 +97,7 @@ type stageCodec struct {
 }
 
 // selection returns the Selection of the stage's Members in a schema, or nil.
-func (c *stageCodec) selection(id int, of func([]string) *schema.Selection) *schema.Selection {
+func (c *stageCodec) selection(id int, of func([]string) schema.Selection) schema.Selection {
 	if c.Members == nil {
 		return nil
 	}

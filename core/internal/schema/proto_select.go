@@ -1,0 +1,204 @@
+package schema
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
+)
+
+// protoSelection is the Selection of the first message of a file. It converts other messages whole, and those that are
+// not canonical; see protoPlan.
+type protoSelection struct {
+	format  *protoFormat
+	renames *Renames // that renames nothing; may be nil
+	plan    *protoPlan
+	chosen  []bool // by the index of the field
+}
+
+func (f *protoFormat) selection(names []string, renames *Renames) Selection {
+	if f.file.Messages().Len() == 0 {
+		return nil
+	}
+	message := f.file.Messages().Get(0)
+	if renames != nil && renames.incomplete[protoObject{message, f.extensions}] {
+		return nil
+	}
+	s := &protoSelection{format: f, renames: renames, plan: f.firstPlan(), chosen: make([]bool, message.Fields().Len())}
+	for _, name := range names {
+		if fd := message.Fields().ByName(protoreflect.Name(name)); fd != nil {
+			s.chosen[fd.Index()] = true
+		}
+	}
+	return s
+}
+
+// covers reports whether a payload is converted in part.
+func (s *protoSelection) covers(payload []byte) bool {
+	c := protoChecker{budget: jsonLimit(payload) / 2} // the other half covers the text of strings and bytes
+	return len(payload) > 0 && len(payload) <= maxSelectedBytes && payload[0] == 0 && c.message(s.plan, payload, 1, 0)
+}
+
+// AppendJSON implements Selection.
+func (s *protoSelection) AppendJSON(w *Scratch, dst, value []byte) ([]byte, error) {
+	payload := value[headerSize:]
+	switch {
+	case s.covers(payload):
+		p := plannedPrinter{protoPrinter{out: dst, output: outputFor(w.Meter, dst, payload)}, w}
+		w.selected = w.selected[:0]
+		err := p.object(s.plan, payload, 1, s.chosen)
+		return p.out, err
+	case s.renames != nil:
+		return s.renames.AppendJSON(w.Meter, dst, value)
+	}
+	return s.format.appendJSON(w.Meter, dst, payload)
+}
+
+// Encode implements Selection.
+func (s *protoSelection) Encode(w *Scratch, dst, text, original []byte) ([]byte, error) {
+	dst, payload := append(dst, original[:headerSize]...), original[headerSize:]
+	if !s.covers(payload) {
+		return s.format.encode(w, dst, text, payload)
+	}
+	used := w.Meter.Used()
+	if spliced, ok := s.splice(w, dst, text, payload); ok {
+		return spliced, nil
+	}
+	w.Meter.Rewind(used)
+	return s.format.encodeSome(w, dst, text, payload, s.chosen)
+}
+
+// splice is Encode for the edits that protoSplicer can follow.
+func (s *protoSelection) splice(w *Scratch, dst, text, payload []byte) (_ []byte, ok bool) {
+	if len(text) > maxSelectedBytes || w.Meter.Charge(growth*(len(payload)+len(text))) != nil {
+		return nil, false
+	}
+	printer := plannedPrinter{protoPrinter{out: w.text, output: outputFor(w.Meter, nil, payload)}, w}
+	splicer := protoSplicer{printer: printer, rest: text, out: append(dst, 0)}
+	w.selected = w.selected[:0]
+	ok = splicer.object(s.plan, payload, 1, s.chosen) && len(splicer.rest) == 0
+	w.text = splicer.printer.out
+	return splicer.out, ok
+}
+
+// plannedPrinter is protoPrinter for canonical payloads. Scratch.selected is its stack of the places of fields.
+type plannedPrinter struct {
+	protoPrinter
+	scratch *Scratch
+}
+
+// eachField visits the places of the fields in the end of in, until visit returns false.
+func (p *plannedPrinter) eachField(plan *protoPlan, in []byte, at int, visit func(f *protoStep, place jsondoc.Span) bool) (all bool) {
+	base := len(p.scratch.selected)
+	p.scratch.selected, all = plan.locate(p.scratch.selected, in, at), true
+	for i := 0; all && i < len(plan.fields); i++ {
+		all = visit(&plan.fields[i], p.scratch.selected[base+i])
+	}
+	p.scratch.selected = p.scratch.selected[:base]
+	return all
+}
+
+// isShown reports whether the JSON has a field. A nil chosen has all.
+func (f *protoStep) isShown(place jsondoc.Span, chosen []bool) bool {
+	return (chosen == nil || chosen[f.index]) && (place.From < place.To || !f.presence)
+}
+
+func (p *plannedPrinter) object(plan *protoPlan, in []byte, at int, chosen []bool) (err error) {
+	p.out = append(p.out, '{')
+	p.eachField(plan, in, at, func(f *protoStep, place jsondoc.Span) bool {
+		if f.isShown(place, chosen) {
+			p.separate()
+			p.out = append(p.out, f.key...)
+			err = p.values(f, in[:place.To], int(place.From))
+		}
+		return err == nil
+	})
+	p.out = append(p.out, '}')
+	return err
+}
+
+// values prints a field, which is the end of in.
+func (p *plannedPrinter) values(f *protoStep, in []byte, at int) (err error) {
+	tagBytes := protowire.SizeVarint(f.tag)
+	switch {
+	case f.descriptor.IsMap():
+		p.out = append(p.out, "{}"...)
+		return nil
+	case !f.list && at == len(in):
+		return p.single(f.descriptor, f.descriptor.Default())
+	case !f.list:
+		_, err = p.value(f, in, at+tagBytes)
+		return err
+	case f.packed && at < len(in):
+		length, end := delimited(in, at+tagBytes)
+		at, tagBytes = end-int(length), 0
+	}
+	for p.out = append(p.out, '['); at < len(in) && err == nil; {
+		p.separate()
+		at, err = p.value(f, in, at+tagBytes)
+	}
+	p.out = append(p.out, ']')
+	return err
+}
+
+func (p *plannedPrinter) value(f *protoStep, in []byte, at int) (end int, err error) {
+	value, end := f.read(in, at)
+	switch f.kind {
+	case protoreflect.MessageKind:
+		return end, p.object(f.message, in[:end], end-int(value), nil)
+	case protoreflect.StringKind:
+		if text := in[end-int(value) : end]; jsondoc.PlainPrefix(text) == len(text) {
+			p.out = append(append(append(p.out, '"'), text...), '"')
+			return end, p.admit(len(p.out))
+		}
+	default:
+	}
+	return end, p.single(f.descriptor, f.scalar(value, in, end))
+}
+
+// protoSplicer is avroSplicer for canonical payloads: the JSON must be what plannedPrinter has made, except that strings outside
+// lists may be replaced with plain ones.
+type protoSplicer struct {
+	printer plannedPrinter
+	rest    jsondoc.Cursor
+	out     []byte
+}
+
+func (s *protoSplicer) object(plan *protoPlan, in []byte, at int, chosen []bool) bool {
+	first := true
+	return plan.ordered && s.rest.SkipByte('{') && s.printer.eachField(plan, in, at, func(f *protoStep, place jsondoc.Span) bool {
+		if !f.isShown(place, chosen) {
+			s.out = append(s.out, in[place.From:place.To]...)
+			return true
+		}
+		separated := first || s.rest.SkipByte(',')
+		first = false
+		return separated && jsondoc.Skip(&s.rest, f.key) && s.field(f, in[:place.To], int(place.From))
+	}) && s.rest.SkipByte('}')
+}
+
+// field handles one that is the end of in.
+func (s *protoSplicer) field(f *protoStep, in []byte, at int) bool {
+	switch {
+	case f.list:
+	case f.kind == protoreflect.StringKind:
+		if made, ok := s.rest.PlainString(); ok {
+			if len(made) > 0 || f.presence {
+				s.out = protowire.AppendBytes(protowire.AppendVarint(s.out, f.tag), made)
+			}
+			return true
+		}
+	case f.kind == protoreflect.MessageKind && at < len(in):
+		length, end := delimited(in, at+protowire.SizeVarint(f.tag))
+		s.out = protowire.AppendVarint(s.out, f.tag)
+		start := len(s.out)
+		ok := s.object(f.message, in, end-int(length), nil)
+		var size [10]byte
+		s.out = slices.Insert(s.out, start, protowire.AppendVarint(size[:0], uint64(len(s.out)-start))...)
+		return ok
+	}
+	s.printer.out, s.out = s.printer.out[:0], append(s.out, in[at:]...)
+	return s.printer.values(f, in, at) == nil && jsondoc.Skip(&s.rest, s.printer.out)
+}
