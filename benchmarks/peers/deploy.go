@@ -83,10 +83,8 @@ func (w *wasmill) deploy(ctx context.Context, j job, input topic, d *deployment)
 	if err := d.createTable(ctx, w, admin, j, input); err != nil {
 		return err
 	}
-	if j.schema != "" {
-		if err := w.register(ctx, input.name+"-value", j.schema); err != nil {
-			return err
-		}
+	if err := w.registerFor(ctx, input.name, j.schema); err != nil {
+		return err
 	}
 	stages := j.stages(d.outputs)
 	for _, s := range stages {
@@ -113,9 +111,22 @@ func (w *wasmill) deploy(ctx context.Context, j job, input topic, d *deployment)
 	return nil
 }
 
-// register stores an Avro schema, which must get the id that the events have.
-func (w *wasmill) register(ctx context.Context, subject, schema string) error {
-	body := fmt.Sprintf(`{"schema":%q}`, schema)
+// registerFor gives a topic a schema, unless that is nil. Those with lower ids are registered first.
+func (w *wasmill) registerFor(ctx context.Context, topic string, schema *eventSchema) error {
+	if schema == nil {
+		return nil
+	}
+	for _, earlier := range eventSchemas[:schema.id-1] {
+		if err := w.register(ctx, earlier.language, earlier); err != nil {
+			return err
+		}
+	}
+	return w.register(ctx, topic+"-value", schema)
+}
+
+// register stores a schema, which must get the id that the events have.
+func (w *wasmill) register(ctx context.Context, subject string, schema *eventSchema) error {
+	body := fmt.Sprintf(`{"schemaType":%q,"schema":%q}`, schema.language, schema.text)
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, w.URL+"/subjects/"+subject+"/versions", strings.NewReader(body))
 	if err != nil {
 		return err
@@ -130,8 +141,8 @@ func (w *wasmill) register(ctx context.Context, subject, schema string) error {
 		ID      int
 		Message string
 	}
-	if err = json.NewDecoder(resp.Body).Decode(&registered); err == nil && registered.ID != orderSchemaID {
-		err = fmt.Errorf("register %s: got id %d, want %d: %s", subject, registered.ID, orderSchemaID, registered.Message)
+	if err = json.NewDecoder(resp.Body).Decode(&registered); err == nil && registered.ID != schema.id {
+		err = fmt.Errorf("register %s: got id %d, want %d: %s", subject, registered.ID, schema.id, registered.Message)
 	}
 	return err
 }
@@ -153,8 +164,8 @@ func (k *kafka) deploy(ctx context.Context, j job, input topic, d *deployment) e
 	}
 	state := filepath.Join(filepath.Dir(k.nodes[0].Data), "streams-"+j.name)
 	args := append([]string{j.streams, k.nodes[0].Address, state, input.name}, d.outputs...)
-	if j.schema != "" {
-		args = append(args, j.schema)
+	if j.schema != nil {
+		args = append(args, j.schema.text)
 	}
 	app, err := startStreams(ctx, k.tools, state, args)
 	if err != nil {

@@ -6,6 +6,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"strings"
+
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // encoding returns an event from after its id to its end. layout makes the choices that the order leaves open.
@@ -51,10 +53,38 @@ func variedJSON(o order, layout *rand.Rand) []byte {
 	return []byte("," + join(fields...) + "}")
 }
 
+// eventSchema is a schema of orders.
+type eventSchema struct {
+	id             int // its place in eventSchemas, from 1, which is also its id in a new registry
+	language, text string
+	encoding       encoding
+	appendID       func(dst []byte, id int) []byte // what precedes the encoding in a payload
+}
+
+var (
+	avroOrders = &eventSchema{1, "AVRO", orderSchema, avroOrder, func(dst []byte, id int) []byte {
+		return binary.AppendVarint(dst, int64(id))
+	}}
+	protobufOrders = &eventSchema{2, "PROTOBUF", orderProto, protobufOrder, func(dst []byte, id int) []byte {
+		return appendProtoInteger(append(dst, 0), 1, int64(id)) // the zero selects the first message
+	}}
+	eventSchemas = []*eventSchema{avroOrders, protobufOrders}
+)
+
+// appendEvent is the function appendEvent in the framing of Confluent's serializers.
+func (s *eventSchema) appendEvent(dst []byte, n int, rest []byte) []byte {
+	return append(s.appendID(binary.BigEndian.AppendUint32(append(dst, 0), uint32(s.id)), n), rest...)
+}
+
 const (
-	// orderSchemaID is the id of the first schema in a registry.
-	orderSchemaID = 1
-	orderSchema   = `{"type":"record","name":"Order","fields":[` +
+	orderProto = `syntax = "proto3";
+message Order {
+  int64 id = 1; string type = 2; int64 at = 3; User user = 4; string card = 5; string region = 6; double total = 7;
+  repeated Item items = 8; string session = 9; string agent = 10;
+}
+message User { string name = 1; string email = 2; }
+message Item { string sku = 1; int32 qty = 2; }`
+	orderSchema = `{"type":"record","name":"Order","fields":[` +
 		`{"name":"id","type":"long"},{"name":"type","type":"string"},{"name":"at","type":"long"},` +
 		`{"name":"user","type":{"type":"record","name":"User","fields":[` +
 		`{"name":"name","type":"string"},{"name":"email","type":"string"}]}},` +
@@ -83,8 +113,30 @@ func appendAvroStrings(dst []byte, all ...string) []byte {
 	return dst
 }
 
-// appendAvroEvent is appendEvent in the framing of Confluent's serializers.
-func appendAvroEvent(dst []byte, n int, rest []byte) []byte {
-	dst = binary.BigEndian.AppendUint32(append(dst, 0), orderSchemaID)
-	return append(binary.AppendVarint(dst, int64(n)), rest...)
+// protobufOrder encodes the fields of orderProto. No string of an order is empty.
+func protobufOrder(o order, _ *rand.Rand) []byte {
+	b := appendProtoInteger(appendProtoStrings(nil, 2, o.kind), 3, o.at)
+	b = appendProtoStrings(b, 4, string(appendProtoStrings(nil, 1, o.name, o.email)), o.card, o.region)
+	if o.cents != 0 {
+		b = protowire.AppendFixed64(protowire.AppendTag(b, 7, protowire.Fixed64Type), math.Float64bits(float64(o.cents)/100))
+	}
+	for _, it := range o.items {
+		b = appendProtoStrings(b, 8, string(appendProtoInteger(appendProtoStrings(nil, 1, it.sku), 2, int64(it.qty))))
+	}
+	return appendProtoStrings(b, 9, o.session, o.agent)
+}
+
+// appendProtoStrings appends fields with consecutive numbers.
+func appendProtoStrings(dst []byte, first protowire.Number, all ...string) []byte {
+	for i, s := range all {
+		dst = protowire.AppendString(protowire.AppendTag(dst, first+protowire.Number(i), protowire.BytesType), s)
+	}
+	return dst
+}
+
+func appendProtoInteger(dst []byte, field protowire.Number, n int64) []byte {
+	if n == 0 {
+		return dst
+	}
+	return protowire.AppendVarint(protowire.AppendTag(dst, field, protowire.VarintType), uint64(n))
 }

@@ -39,8 +39,8 @@ type logic struct {
 	regroups bool
 	// encoding replaces uniformJSON, unless it is nil.
 	encoding encoding
-	// schema is the Avro schema of the events. It is empty for JSON.
-	schema string
+	// schema is that of the events. It is nil for JSON.
+	schema *eventSchema
 }
 
 const dropped = -1
@@ -48,7 +48,8 @@ const dropped = -1
 var jobs = []job{
 	{"pipeline", "filter, redact and route JSON, 4 partitions", 4, record.CodecNone, cleaning},
 	{"pipeline-varied", "pipeline, with varied field order, optional fields and escapes", 4, record.CodecNone, cleaningVaried()},
-	{"pipeline-avro", "pipeline, with Avro records", 4, record.CodecNone, cleaningAvro()},
+	{"pipeline-avro", "pipeline, with Avro records", 4, record.CodecNone, cleaningDecoded("pipeline-avro", avroOrders)},
+	{"pipeline-protobuf", "pipeline, with Protobuf records", 4, record.CodecNone, cleaningDecoded("pipeline-protobuf", protobufOrders)},
 	{"count", "exactly-once count per key, 4 partitions", 4, record.CodecNone, counting},
 	{"regroup", "exactly-once count by a field, with repartitioning, 4 partitions", 4, record.CodecNone, regrouping()},
 	{"lookup", "left join with a table, 4 partitions", 4, record.CodecNone, joining("lookup", false)},
@@ -92,9 +93,9 @@ func cleaningVaried() logic {
 	return l
 }
 
-func cleaningAvro() logic {
+func cleaningDecoded(streams string, schema *eventSchema) logic {
 	l := cleaning
-	l.streams, l.encoding, l.schema = "pipeline-avro", avroOrder, orderSchema
+	l.streams, l.encoding, l.schema = streams, schema.encoding, schema
 	l.stages = func(outputs []string) []client.Stage {
 		stages := cleaning.stages(outputs)
 		for i := range stages {
@@ -102,7 +103,7 @@ func cleaningAvro() logic {
 		}
 		return stages
 	}
-	l.result = func(dst []byte, n int, s *shape) []byte { return appendAvroEvent(dst, n, s.redacted) }
+	l.result = func(dst []byte, n int, s *shape) []byte { return schema.appendEvent(dst, n, s.redacted) }
 	return l
 }
 

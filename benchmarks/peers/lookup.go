@@ -40,8 +40,8 @@ func (l logic) withTableRows(rows int) logic {
 
 // appendInput appends event n. The events of a join have the id of a customer as their second field.
 func (l *logic) appendInput(dst []byte, n int, s *shape) []byte {
-	if l.schema != "" {
-		return appendAvroEvent(dst, n, s.plain)
+	if l.schema != nil {
+		return l.schema.appendEvent(dst, n, s.plain)
 	}
 	if l.tableRows == 0 {
 		return appendEvent(dst, n, s.plain)

@@ -3,6 +3,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.CodedOutputStream;
+import com.google.protobuf.WireFormat;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -32,7 +35,7 @@ import org.apache.kafka.streams.state.Stores;
 /**
  * The Kafka Streams side of the benchmark jobs.
  *
- * <p>Usage: Jobs pipeline|pipeline-avro|count|regroup|lookup|lookup-memory|lookup-once BROKERS STATE_DIR INPUT OUTPUT... [SCHEMA]
+ * <p>Usage: Jobs pipeline|pipeline-avro|pipeline-protobuf|count|regroup|lookup|lookup-memory|lookup-once BROKERS STATE_DIR INPUT OUTPUT... [SCHEMA]
  */
 public final class Jobs {
     public static void main(String[] args) {
@@ -50,12 +53,16 @@ public final class Jobs {
 
         Topology topology;
         switch (job) {
-            case "pipeline", "pipeline-avro" -> {
+            case "pipeline", "pipeline-avro", "pipeline-protobuf" -> {
                 // The producer's own default. Streams raises it to 100 ms, which would dominate the latency.
                 config.put("producer.linger.ms", 5);
                 topology = new Topology()
                         .addSource("input", input)
-                        .addProcessor("clean", () -> job.equals("pipeline") ? new Clean() : new CleanAvro(args[6]), "input")
+                        .addProcessor("clean", () -> switch (job) {
+                            case "pipeline" -> new Clean();
+                            case "pipeline-avro" -> new CleanAvro(args[6]);
+                            default -> new CleanProtobuf();
+                        }, "input")
                         .addSink("rest", args[4], "clean")
                         .addSink("eu", args[5], "clean");
             }
@@ -169,6 +176,70 @@ public final class Jobs {
                 throw new UncheckedIOException(e);
             }
             context().forward(record.withValue(out.toByteArray()), EU.equals(event.get("region")) ? "eu" : "rest");
+        }
+    }
+
+    /** Filters, redacts and routes in one pass of Protobuf's stream reader. Unlike generated classes, it builds no objects. */
+    private static final class CleanProtobuf extends ContextualProcessor<byte[], byte[], byte[], byte[]> {
+        /** The zero byte, the schema id and the message index. */
+        private static final int PREFIX = 6;
+        private static final int TYPE = 2, USER = 4, CARD = 5, REGION = 6;
+        private static final int NAME = 1, EMAIL = 2;
+        private static final String MASK = "[redacted]";
+
+        private final byte[] buffer = new byte[1 << 16];
+
+        @Override
+        public void process(Record<byte[], byte[]> record) {
+            byte[] value = record.value();
+            CodedInputStream in = CodedInputStream.newInstance(value, PREFIX, value.length - PREFIX);
+            CodedOutputStream out = CodedOutputStream.newInstance(buffer);
+            String sink = "rest";
+            try {
+                int copied = 0;
+                for (int from = PREFIX, tag; (tag = in.readTag()) != 0; from = PREFIX + in.getTotalBytesRead()) {
+                    switch (WireFormat.getTagFieldNumber(tag)) {
+                        case TYPE -> {
+                            if (in.readStringRequireUtf8().equals("heartbeat")) {
+                                return;
+                            }
+                        }
+                        case REGION -> sink = in.readStringRequireUtf8().equals("eu") ? "eu" : "rest";
+                        case USER, CARD -> {
+                            out.writeRawBytes(value, copied, from - copied);
+                            mask(tag, in, out);
+                            copied = PREFIX + in.getTotalBytesRead();
+                        }
+                        default -> in.skipField(tag);
+                    }
+                }
+                out.writeRawBytes(value, copied, value.length - copied);
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+            context().forward(record.withValue(Arrays.copyOf(buffer, out.getTotalBytesWritten())), sink);
+        }
+
+        private static void mask(int tag, CodedInputStream in, CodedOutputStream out) throws IOException {
+            if (WireFormat.getTagFieldNumber(tag) == CARD) {
+                in.skipField(tag);
+                out.writeString(CARD, MASK);
+                return;
+            }
+            int outer = in.pushLimit(in.readRawVarint32());
+            String name = "";
+            for (int inner; (inner = in.readTag()) != 0; ) {
+                if (WireFormat.getTagFieldNumber(inner) == NAME) {
+                    name = in.readStringRequireUtf8();
+                } else {
+                    in.skipField(inner);
+                }
+            }
+            in.popLimit(outer);
+            out.writeUInt32NoTag(tag);
+            out.writeUInt32NoTag(CodedOutputStream.computeStringSize(NAME, name) + CodedOutputStream.computeStringSize(EMAIL, MASK));
+            out.writeString(NAME, name);
+            out.writeString(EMAIL, MASK);
         }
     }
 
