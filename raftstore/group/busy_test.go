@@ -26,12 +26,12 @@ func TestABusyLeaderSendsTheCommitIndexWithEntries(t *testing.T) {
 	const entries, interval = 20, 30 * time.Millisecond
 	for _, c := range []struct {
 		busy time.Duration
-		size int
+		size int // of the entries after the second
 		want int64
 	}{
 		{0, 1, entries},
 		{200 * time.Millisecond, 1, 2}, // for the first and the last entry
-		{200 * time.Millisecond, busyBytes + 1, entries},
+		{200 * time.Millisecond, busyBytes, entries - 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var notices atomic.Int64
@@ -51,8 +51,8 @@ func TestABusyLeaderSendsTheCommitIndexWithEntries(t *testing.T) {
 				leader, follower = follower, leader
 			}
 			notices.Store(0)
-			for range entries {
-				mustDo(t, leader.raft.Apply(make([]byte, c.size), 0).Error())
+			for i := range entries {
+				mustDo(t, leader.raft.Apply(make([]byte, 1+c.size*min(i/2, 1)), 0).Error())
 				<-time.After(interval)
 			}
 			<-time.After(c.busy)

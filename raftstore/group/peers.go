@@ -48,7 +48,8 @@ type peers struct {
 	term      uint64 // the newest in which this server has led
 	followers map[raft.ServerID]*follower
 	answered  chan struct{} // see confirmed; nil while nobody waits
-	pending   bool          // push will be called
+	pending   *time.Timer   // calls push; nil if none will
+	patient   bool          // pending waits for an entry of a busy group
 	closed    bool
 	work      sync.WaitGroup // goroutines that use the transport or the log
 }
@@ -226,13 +227,18 @@ func (p *peers) announce() {
 	r := p.raft.Load()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.pending || p.closed {
+	delay := max(pushDelay, p.tempo.patience())
+	if p.closed || p.pending != nil && (!p.patient || delay > pushDelay) {
 		return
 	}
-	p.pending = true
-	p.work.Add(1)
+	if p.pending == nil {
+		p.work.Add(1)
+	} else if !p.pending.Stop() {
+		return // push is about to run, and announces what is newer
+	}
 	committed := r.CommitIndex()
-	time.AfterFunc(max(pushDelay, p.tempo.patience()), func() {
+	p.patient = delay > pushDelay
+	p.pending = time.AfterFunc(delay, func() {
 		defer p.work.Done()
 		p.push(r, committed)
 	})
@@ -243,7 +249,7 @@ func (p *peers) push(r *raft.Raft, announced uint64) {
 	var behind []raft.Server
 	servers := r.GetConfiguration().Configuration().Servers
 	p.mu.Lock()
-	p.pending = false
+	p.pending = nil
 	for _, s := range servers {
 		if f := p.followerLocked(s.ID); s.ID != raft.ServerID(p.sender.ID) && f.told < announced && !f.asked && !p.closed {
 			f.asked = true
@@ -328,7 +334,9 @@ func (p *peers) enter() bool {
 // close waits until nothing is sent any more. Raft has ended.
 func (p *peers) close() {
 	p.mu.Lock()
-	p.closed = true
+	if p.closed = true; p.pending != nil && p.pending.Stop() {
+		p.work.Done()
+	}
 	p.mu.Unlock()
 	p.work.Wait()
 }
