@@ -37,6 +37,9 @@ func (f *avroFormat) selection(names []string) Selection {
 	return sel
 }
 
+// Following implements Selection. An Avro schema with a Selection never needs other Renames.
+func (s *avroSelection) Following(*Renames) Selection { return s }
+
 // AppendJSON implements Selection.
 func (s *avroSelection) AppendJSON(w *Scratch, dst, value []byte) ([]byte, error) {
 	payload := value[headerSize:]

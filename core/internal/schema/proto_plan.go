@@ -82,6 +82,9 @@ func (p *protoPlanner) fill(m protoreflect.MessageDescriptor) {
 		plan.fields[i] = p.step(m.Fields().Get(i))
 		f := &plan.fields[i]
 		plan.jsonBytes += len(f.key) + f.jsonBytes
+		if oneof := f.descriptor.ContainingOneof(); oneof != nil && oneof.IsSynthetic() && oneof.Fields().Len() > 1 {
+			plan.supported = false // no compiler writes such a descriptor
+		}
 		if !f.descriptor.IsMap() && f.kind != protoreflect.GroupKind {
 			plan.marshaled = append(plan.marshaled, f)
 		}

@@ -13,7 +13,7 @@ import (
 // not canonical; see protoPlan.
 type protoSelection struct {
 	format  *protoFormat
-	renames *Renames // that renames nothing; may be nil
+	renames *Renames // for the payloads that are converted whole; may be nil
 	plan    *protoPlan
 	chosen  []bool // by the index of the field
 }
@@ -33,6 +33,13 @@ func (f *protoFormat) selection(names []string, renames *Renames) Selection {
 		}
 	}
 	return s
+}
+
+// Following implements Selection. The first message has all fields of the stage, so the history does not concern it.
+func (s *protoSelection) Following(r *Renames) Selection {
+	next := *s
+	next.renames = r
+	return &next
 }
 
 // covers reports whether a payload is converted in part.
@@ -58,8 +65,12 @@ func (s *protoSelection) AppendJSON(w *Scratch, dst, value []byte) ([]byte, erro
 
 // Encode implements Selection.
 func (s *protoSelection) Encode(w *Scratch, dst, text, original []byte) ([]byte, error) {
-	dst, payload := append(dst, original[:headerSize]...), original[headerSize:]
-	if !s.covers(payload) {
+	payload := original[headerSize:]
+	covered := s.covers(payload)
+	if !covered && s.renames != nil {
+		return s.renames.Encode(w, dst, text, original)
+	}
+	if dst = append(dst, original[:headerSize]...); !covered {
 		return s.format.encode(w, dst, text, payload)
 	}
 	used := w.Meter.Used()

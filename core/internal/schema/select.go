@@ -13,6 +13,8 @@ type Selection interface {
 	AppendJSON(w *Scratch, dst, value []byte) ([]byte, error)
 	// Encode is Schema.Encode for text that was made from the result of AppendJSON.
 	Encode(w *Scratch, dst, text, original []byte) ([]byte, error)
+	// Following returns the Selection for a session that has got other Renames. It encodes what this one has decoded.
+	Following(r *Renames) Selection
 }
 
 // Select returns a Selection of the fields with one of the names, or nil if the schema does not allow one.

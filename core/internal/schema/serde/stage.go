@@ -149,7 +149,11 @@ func (c *stageCodec) Decode(dst, value []byte) ([]byte, error) {
 		if renames, err = c.consultHistory(id); err != nil {
 			return nil, err
 		}
-		delete(c.selections, id)
+		if s := c.selections[id]; s != nil { // earlier values of the run have only its fields
+			c.selections[id] = s.Following(renames)
+		} else {
+			delete(c.selections, id)
+		}
 		text, err = c.decode(convert)
 	}
 	if err != nil {
