@@ -70,7 +70,7 @@ type PartitionReplicas struct {
 // PartitionState is the state of one partition.
 type PartitionState struct {
 	Partition      int32  `json:"partition"`
-	Leader         string `json:"leader"` // A broker id.
+	Leader         string `json:"leader"` // A broker id; empty while no leader is known.
 	LogStartOffset int64  `json:"log_start_offset"`
 	HighWatermark  int64  `json:"high_watermark"` // Exclusive.
 	SizeBytes      int64  `json:"size_bytes"`     // The local size.

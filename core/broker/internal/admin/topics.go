@@ -271,13 +271,12 @@ func (svc *Topics) askStates(ctx context.Context, t *catalog.TopicState, states 
 	defer cancel()
 	var asked []raft.ServerID
 	var wait sync.WaitGroup
-	var mu sync.Mutex // covers states
-	for i := range t.Places {
-		at := &t.Places[i]
-		if at.Here() || slices.Contains(asked, at.Leader().ID) {
-			continue
+	var mu sync.Mutex // covers states and answered
+	answered := make([]bool, len(states))
+	ask := func(to raft.ServerID) {
+		if slices.Contains(asked, to) {
+			return
 		}
-		to := at.Leader().ID
 		asked = append(asked, to)
 		wait.Go(func() {
 			m := peerapi.Describe{Partition: peerapi.Partition{TopicID: uint64(t.ID), Topic: t.Name}}
@@ -293,10 +292,23 @@ func (svc *Topics) askStates(ctx context.Context, t *catalog.TopicState, states 
 			defer mu.Unlock()
 			for _, s := range answer.States {
 				if s.Partition >= 0 && int(s.Partition) < len(states) {
-					states[s.Partition] = s
+					states[s.Partition], answered[s.Partition] = s, true
 				}
 			}
 		})
+	}
+	for i := range t.Places {
+		if at := &t.Places[i]; !at.Here() {
+			ask(at.Leader().ID)
+		}
+	}
+	wait.Wait()
+	for i, found := range slices.Clone(answered) { // the assumed leader may be wrong
+		if at := &t.Places[i]; !found && !at.Here() {
+			for _, other := range at.Others.Brokers {
+				ask(other.ID)
+			}
+		}
 	}
 	wait.Wait()
 }

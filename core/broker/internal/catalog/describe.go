@@ -79,9 +79,16 @@ func DescribeTier(p *partition.Partition) api.PartitionTier {
 
 // Describe describes a partition that self, this broker, or another leads.
 func (at *Place) Describe(number int32, self raft.ServerID) api.PartitionState {
-	state := api.PartitionState{Partition: number, Leader: string(self)}
-	if at.Away() {
-		state.Leader = string(at.Leader().ID)
+	state := api.PartitionState{Partition: number}
+	switch {
+	case at.Here():
+		state.Leader = string(self)
+	case at.Replica != nil:
+		state.Leader = string(at.Replica.Leader())
+	default:
+		if known := at.known(); known != nil {
+			state.Leader = string(known.ID)
+		}
 	}
 	if p := at.Replica; p != nil {
 		bounds := p.Bounds()

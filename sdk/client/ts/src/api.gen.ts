@@ -1632,7 +1632,7 @@ export interface PartitionReplicas {
 /** PartitionState is the state of one partition. */
 export interface PartitionState {
   partition: number;
-  /** A broker id. */
+  /** A broker id; empty while no leader is known. */
   leader: string;
   log_start_offset: number;
   /** Exclusive. */

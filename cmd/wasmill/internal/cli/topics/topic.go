@@ -188,7 +188,7 @@ func (a commands) describeTopic(w io.Writer, t *client.Topic) error {
 		if i < len(t.Replicas) { // older brokers do not report them
 			at = t.Replicas[i]
 		}
-		parts.AppendRow(table.Row{p.Partition, p.Leader, brokers(at.Replicas), brokers(at.InSync), p.LogStartOffset, p.HighWatermark,
+		parts.AppendRow(table.Row{p.Partition, cmp.Or(p.Leader, "-"), brokers(at.Replicas), brokers(at.InSync), p.LogStartOffset, p.HighWatermark,
 			display.Count(p.HighWatermark - p.LogStartOffset), display.Size(p.SizeBytes), display.PartitionState(p)})
 	}
 	if err := display.Render(w, parts); err != nil {
