@@ -33,7 +33,7 @@ func cutOffLeader(t *testing.T, binary string) (faults []string) {
 	f.until("the topic takes records", func() bool {
 		topic, err := f.impatient().Topic(f.deadline(), shared)
 		if err == nil {
-			leader = slices.Index(f.ids, topic.State[0].Leader)
+			leader = slices.Index(f.ids[:3], topic.State[0].Leader)
 		}
 		return leader >= 0 && write(leader)
 	})

@@ -17,8 +17,8 @@ const revertVariable = "TEST_REVERTED_FIX"
 const rareSavesVariable = "TEST_RARE_SAVES"
 
 var rareSaves = harness.Change{
-	File: "core/derive/task.go", Old: "if !moved && !t.moreArrives(ctx) || time.Since(t.savedAt) > saveEvery ||",
-	New: `if environment.Getenv("` + rareSavesVariable + `") == "" && (!moved && !t.moreArrives(ctx) || time.Since(t.savedAt) > saveEvery) ||`,
+	File: "core/derive/task.go", Old: "if !moved && !t.moreArrives(ctx) || time.Since(t.savedAt) > saveInterval(t.table) ||",
+	New: `if environment.Getenv("` + rareSavesVariable + `") == "" && (!moved && !t.moreArrives(ctx) || time.Since(t.savedAt) > saveInterval(t.table)) ||`,
 }
 
 // reversion restores a fault of an earlier release, or removes a safeguard. In its change, REVERTED is a condition that holds if revertVariable
