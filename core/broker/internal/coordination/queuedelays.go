@@ -37,14 +37,22 @@ func maxDelayIn(t *metadata.Topic) time.Duration {
 	if t == nil {
 		return dispatch.MaxDelay
 	}
-	if deletesEarly(t) != "" {
-		return 0
-	}
+	limit, _ := delayLimit(t)
+	return limit
+}
+
+// delayLimit is maxDelayIn. If a setting can delete a record of any age, conflict names that setting and the remedy.
+func delayLimit(t *metadata.Topic) (limit time.Duration, conflict string) {
 	config, err := metadata.ParseExtendedConfig(t.Config)
-	if err != nil || config.Retention == metadata.Unlimited {
-		return dispatch.MaxDelay
+	switch {
+	case t.Compacted():
+		return 0, "compaction can delete delayed jobs before they are due; use cleanup.policy=delete"
+	case err == nil && config.RetentionBytes != metadata.Unlimited:
+		return 0, "a size limit can delete delayed jobs before they are due; use retention.bytes=-1"
+	case err != nil || config.Retention == metadata.Unlimited:
+		return dispatch.MaxDelay, ""
 	}
-	return min(max(config.Retention-deliveryMargin, config.Retention/2), dispatch.MaxDelay)
+	return min(max(config.Retention-deliveryMargin, config.Retention/2), dispatch.MaxDelay), ""
 }
 
 func checkDueHeader(name string) error {
@@ -55,23 +63,12 @@ func checkDueHeader(name string) error {
 	return nil
 }
 
-// deletesEarly returns the setting of a topic that can delete a record of any age, and the remedy, or "".
-func deletesEarly(t *metadata.Topic) string {
-	if t.Compacted() {
-		return "compaction can delete delayed jobs before they are due; use cleanup.policy=delete"
-	}
-	if config, err := metadata.ParseExtendedConfig(t.Config); err == nil && config.RetentionBytes != metadata.Unlimited {
-		return "a size limit can delete delayed jobs before they are due; use retention.bytes=-1"
-	}
-	return ""
-}
-
 // prepareDueHeader checks the due header of a request that sets a queue, and notes it in the topic. That raises the format
 // version, because an older coordinator would deliver the jobs at once.
 func (svc *Queues) prepareDueHeader(ctx context.Context, r *dispatch.Request) error {
 	t := sourceIn(svc.Meta.Image(), r.Config.Topic)
 	if t != nil && r.Config.DueHeader != "" {
-		if conflict := deletesEarly(t); conflict != "" {
+		if _, conflict := delayLimit(t); conflict != "" {
 			return errcode.New(errcode.InvalidRequest, "queue %q cannot have a due header on %q: %s", r.Queue, r.Config.Topic, conflict)
 		}
 	}
@@ -99,23 +96,32 @@ func (svc *Queues) protectUnreadJobs(ctx context.Context, r *dispatch.Request) e
 	if v.DueHeader == "" || v.DueHeader == r.Config.DueHeader || v.TopicID != r.Source.ID {
 		return nil
 	}
-	ends, _, err := svc.offsetsAt(ctx, r.Config.Topic, nil, fetch.OffsetSpec{At: fetch.OffsetLatest}, false)
-	if err == nil && hasUnread(v, nil, ends) {
+	stored, err := svc.storedRange(ctx, r.Config.Topic)
+	if err == nil && stored.hasUnread(v) {
 		err = errcode.New(errcode.InvalidRequest, "queue %q has unread records that may be delayed jobs, so its due header "+
 			"cannot be changed or removed; set due_header to %q, let workers empty the queue, or delete it", r.Queue, v.DueHeader)
 	}
 	return err
 }
 
-// hasUnread reports whether a queue has not read all records between two lists of offsets. starts may be nil.
-func hasUnread(v *dispatch.View, starts, ends []coordinator.Offset) bool {
-	for partition, end := range ends {
+// storedRange has the first offset and the end of each partition of a topic.
+type storedRange struct{ starts, ends []coordinator.Offset }
+
+func (svc *Queues) storedRange(ctx context.Context, topic string) (storedRange, error) {
+	starts, _, startErr := svc.offsetsAt(ctx, topic, nil, fetch.OffsetSpec{At: fetch.OffsetEarliest}, false)
+	ends, _, endErr := svc.offsetsAt(ctx, topic, nil, fetch.OffsetSpec{At: fetch.OffsetLatest}, false)
+	return storedRange{starts, ends}, cmp.Or(startErr, endErr)
+}
+
+// hasUnread reports whether a queue has not read all records of the range.
+func (r storedRange) hasUnread(v *dispatch.View) bool {
+	for partition, end := range r.ends {
 		var next int64
 		if partition < len(v.Progress) {
 			next = v.Progress[partition].Next
 		}
-		if partition < len(starts) {
-			next = max(next, starts[partition].Offset)
+		if partition < len(r.starts) {
+			next = max(next, r.starts[partition].Offset)
 		}
 		if next < end.Offset {
 			return true
@@ -129,14 +135,12 @@ func retentionConflict(t *metadata.Topic, v *dispatch.View) string {
 	if v.DueHeader == "" || uint64(t.ID) != v.TopicID {
 		return ""
 	}
-	if conflict := deletesEarly(t); conflict != "" {
-		return conflict
-	}
-	if longest := time.Duration(v.Delays.LongestMS) * time.Millisecond; longest > maxDelayIn(t) {
+	limit, conflict := delayLimit(t)
+	if longest := time.Duration(v.Delays.LongestMS) * time.Millisecond; conflict == "" && longest > limit {
 		return fmt.Sprintf("retention can delete delayed jobs before they are delivered; use a retention.ms of at least %d",
 			(longest + min(longest, deliveryMargin)).Milliseconds())
 	}
-	return ""
+	return conflict
 }
 
 // delayProblem returns what endangers or blocks the delayed jobs of a queue, or "". t is its topic, or nil.
@@ -162,8 +166,8 @@ func (svc *Queues) ProtectDelayedJobs(ctx context.Context, c metadata.Command) e
 	for _, t := range shortenedTopics(svc.Meta.Image(), c) {
 		name, conflict, err := svc.endangeredQueue(ctx, t)
 		if err != nil {
-			return errcode.New(errcode.InvalidConfig, "topic %q may have delayed jobs that the new settings would delete, and "+
-				"its queues cannot be checked now; retry later, or purge the topic to free space: %s", t.Name, errcode.From(err).Detail)
+			return errcode.New(errcode.CoordinatorNotAvailable, "topic %q may have delayed jobs that the new settings would delete, "+
+				"and its queues cannot be checked now; retry later, or purge the topic to free space: %s", t.Name, errcode.From(err).Detail)
 		}
 		if conflict != "" {
 			// The caller may lack the permission to describe the queue, so only the log names it.
@@ -178,18 +182,18 @@ func (svc *Queues) ProtectDelayedJobs(ctx context.Context, c metadata.Command) e
 // endangeredQueue returns a queue whose jobs the settings of t could delete before they are due, and why.
 func (svc *Queues) endangeredQueue(ctx context.Context, t *metadata.Topic) (name, conflict string, _ error) {
 	// The offsets are read first, so that a queue whose workers keep up has passed them.
-	starts, _, startErr := svc.offsetsAt(ctx, t.Name, nil, fetch.OffsetSpec{At: fetch.OffsetEarliest}, false)
-	ends, _, endErr := svc.offsetsAt(ctx, t.Name, nil, fetch.OffsetSpec{At: fetch.OffsetLatest}, false)
+	stored, rangeErr := svc.storedRange(ctx, t.Name)
 	views, err := svc.Views(ctx)
-	if err = cmp.Or(startErr, endErr, err); err != nil {
+	if err = cmp.Or(rangeErr, err); err != nil {
 		return "", "", err
 	}
 	for i := range views {
-		switch v := &views[i]; {
+		v := &views[i]
+		switch conflict := retentionConflict(t, v); {
 		case v.DueHeader == "" || v.TopicID != uint64(t.ID):
-		case v.Delays.Waiting > 0 && retentionConflict(t, v) != "":
-			return v.Name, retentionConflict(t, v), nil
-		case hasUnread(v, starts, ends):
+		case v.Delays.Waiting > 0 && conflict != "":
+			return v.Name, conflict, nil
+		case stored.hasUnread(v):
 			return v.Name, "its unread records may be delayed jobs that the new settings would delete; let its workers catch up", nil
 		}
 	}
@@ -197,6 +201,7 @@ func (svc *Queues) endangeredQueue(ctx context.Context, t *metadata.Topic) (name
 }
 
 // shortenedTopics returns the topics with delayed jobs, in their new settings, whose records a command lets expire sooner.
+// It does not use metadata.Apply, which can refuse a command on a stale image that the metadata leader then accepts.
 func shortenedTopics(image *metadata.Image, c metadata.Command) (topics []*metadata.Topic) {
 	switch c := c.(type) {
 	case metadata.SwitchFlow:
