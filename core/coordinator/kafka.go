@@ -89,6 +89,28 @@ func (k kafka) update(r *Request, apply func(*consumergroup.Group) error) (*cons
 	return g, err
 }
 
+// beat applies a heartbeat to a group. Most heartbeats change nothing, so they are tried on a copy and need no turn.
+func (k kafka) beat(r *Request, apply func(*consumergroup.Group) (changed bool, _ error)) (*consumergroup.Group, error) {
+	if err := k.refresh(r.Group); err != nil {
+		return nil, err
+	}
+	g, err := k.read(r.Group)
+	if err != nil {
+		return nil, err
+	}
+	if g.Kind == consumergroup.Share && !r.Do.forShareGroups() {
+		return nil, ErrShareGroup(r.Group)
+	}
+	trial := *g
+	if changed, err := apply(&trial); !changed {
+		return g, err
+	}
+	return k.update(r, func(g *consumergroup.Group) error {
+		_, err := apply(g)
+		return err
+	})
+}
+
 // alive restarts the session timer of a member.
 func (k kafka) alive(group, member string, released bool) {
 	k.touch(&Request{Group: group, Member: member}, released)

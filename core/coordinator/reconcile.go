@@ -63,24 +63,11 @@ func (k kafka) reconcile(r *Request) (*Answer, error) {
 	if b.Epoch == EpochJoin && b.Member == "" {
 		b.Member = newMemberID(b.Client)
 	}
-	if err := k.refresh(r.Group); err != nil {
-		return nil, err
-	}
-	g, err := k.read(r.Group)
-	if err != nil {
-		return nil, err
-	}
-	if g.Kind == consumergroup.Share {
-		return nil, ErrShareGroup(r.Group)
-	}
-	trial := *g // most heartbeats change nothing, and need no turn
-	changed, released, err := b.apply(&trial)
-	if changed {
-		g, err = k.update(r, func(g *consumergroup.Group) (err error) {
-			_, released, err = b.apply(g)
-			return err
-		})
-	}
+	var released bool
+	g, err := k.beat(r, func(g *consumergroup.Group) (changed bool, err error) {
+		changed, released, err = b.apply(g)
+		return changed, err
+	})
 	if err != nil {
 		return nil, err
 	}

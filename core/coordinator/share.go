@@ -54,21 +54,7 @@ func deleted(g *consumergroup.Group) *consumergroup.Group {
 
 func (k kafka) shareBeat(r *Request) (*Answer, error) {
 	b := r.Beat
-	if err := k.refresh(r.Group); err != nil {
-		return nil, err
-	}
-	g, err := k.read(r.Group)
-	if err != nil {
-		return nil, err
-	}
-	trial := *g // most heartbeats change nothing, and need no turn
-	changed, err := b.applyShare(r.Group, &trial)
-	if changed {
-		g, err = k.update(r, func(g *consumergroup.Group) error {
-			_, err := b.applyShare(r.Group, g)
-			return err
-		})
-	}
+	g, err := k.beat(r, func(g *consumergroup.Group) (bool, error) { return b.applyShare(r.Group, g) })
 	if err != nil {
 		return nil, err
 	}
