@@ -20,8 +20,8 @@ import (
 
 const chooseStage = "choose the first stage to run with from_stage (--from-stage)"
 
-// redactions are the built-in plugins that reject what they cannot redact.
-var redactions = []string{"redact", "pii"}
+// redacts reports whether a stage is a built-in plugin that rejects what it cannot redact.
+func redacts(s metadata.Stage) bool { return s.Module == "redact" || s.Module == "pii" }
 
 // refuse returns the error for a dead letter that cannot be replayed as requested.
 func refuse(format string, args ...any) error {
@@ -221,6 +221,10 @@ func (r *replay) checkDiversion(image *metadata.Image, l letter, ahead []metadat
 		sources = append(sources, d.Stages)
 	}
 	consumed := l.cause.Kind == api.DeadLetterOfQueue || l.cause.Kind == api.DeadLetterOfSink
+	if v := image.View(l.cause.Topic); consumed && v != nil && v.Topic == r.Destination && slices.ContainsFunc(v.Stages, redacts) {
+		return refuse("the dead letter is the redacted output of view %q, so %q would get a redacted copy that the view "+
+			"redacts again; replay it to another topic, or set from_stage (--from-stage) to accept that", v.Name, v.Topic)
+	}
 	if !consumed && (len(sources) == 0 || image.Topic(l.cause.Topic) == nil) {
 		return refuse("the derivation or topic that wrote the dead letter no longer exists, so the record may miss its "+
 			"stages, such as a redaction; inspect it, then %s", chooseStage)
@@ -229,7 +233,7 @@ func (r *replay) checkDiversion(image *metadata.Image, l letter, ahead []metadat
 		next, err := resume.Find(l.failure(), stages, true)
 		missed := stages[next:]
 		// A stage that rejected the record has given its verdict, which the replay overrules.
-		if len(missed) > 0 && l.cause.Code != 0 && l.failure().FailedIn(missed[0]) && !slices.Contains(redactions, missed[0].Module) {
+		if len(missed) > 0 && l.cause.Code != 0 && l.failure().FailedIn(missed[0]) && !redacts(missed[0]) {
 			missed = missed[1:]
 		}
 		if err != nil || !resume.Covers(ahead, missed) {

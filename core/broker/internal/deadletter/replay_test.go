@@ -183,6 +183,22 @@ func TestReplayToAnotherTopic(t *testing.T) {
 	s.replay(1, api.Replay{Destination: "out", Source: "in", Again: true}, api.ReplayRejected, "no longer exists")
 }
 
+func TestRedactedLettersStayOutOfTheTopicOfTheirView(t *testing.T) {
+	s := start(t, t.TempDir())
+	brokertest.Push(t, s.b, "redact", wasmtest.Commands(0))
+	for name, module := range map[string]string{"masked": "redact", "filtered": "byte9"} {
+		_, _, err := s.b.PutView(t.Context(), name, api.ViewSpec{Topic: "in", Stages: []api.Stage{{Module: module}}}, nil)
+		s.must(err)
+	}
+	s.forge("hidden", "queue=q topic=masked partition=0 offset=0")
+	s.forge("whole", "queue=q topic=filtered partition=0 offset=0")
+	s.replay(0, api.Replay{Destination: "in", Source: "masked"}, api.ReplayRejected, "redacts again")
+	s.replay(0, api.Replay{Destination: "out", Source: "masked"}, api.ReplayStored, "")
+	s.replay(1, api.Replay{Destination: "in", Source: "filtered"}, api.ReplayStored, "")
+	s.has("in", "whole")
+	s.replay(0, api.Replay{Destination: "in", Source: "masked", FromStage: new(0)}, api.ReplayStored, "")
+}
+
 func TestResumeInADerivation(t *testing.T) {
 	s := start(t, t.TempDir())
 	s.derive("0 1 2")
