@@ -7,8 +7,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"github.com/wasmill/wasmill/core/errcode"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -66,6 +68,22 @@ func TestFailingAddressIsLeft(t *testing.T) {
 		bad.Close()
 		res := e.ok(job{Op: "write", Server: servers, Records: inputs("x")}, nil)
 		e.equal("outcomes", res.Outcomes, []string{"0:0"})
+	})
+}
+
+// The last attempt often goes to a broker that is down, while another one has given the reason for the failure.
+func TestAConnectionErrorKeepsTheEarlierRefusal(t *testing.T) {
+	conform(t, func(e *env) {
+		var refused atomic.Bool
+		e.proxy.inject(func(x *exchange) *response {
+			if refused.Swap(true) {
+				return nil
+			}
+			return refusal(errcode.Overloaded, "0")(x)
+		})
+		res := e.run(job{Op: "list"}, nil)
+		e.equal("error", res.Error, "UNREACHABLE")
+		e.equal("names the refusal", strings.Contains(res.Printed, "had responded with OVERLOADED"), true)
 	})
 }
 

@@ -66,7 +66,8 @@ func (c *Client) do(ctx context.Context, r call, resp *fasthttp.Response) error 
 			attempt--
 			continue
 		}
-		if refusal != nil && errors.Is(err, context.DeadlineExceeded) { // not wrapped: the outcome is that of the last attempt
+		if refusal != nil && (errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(*ConnError))) {
+			// The refusal is not wrapped, because the outcome is that of the last attempt.
 			err = fmt.Errorf("%w, after the server had responded with %s", err, refusal.Error())
 		}
 		if e, ok := errors.AsType[*Error](err); ok {

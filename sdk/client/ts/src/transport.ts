@@ -73,11 +73,15 @@ export class Transport {
   async retrying<T>(attempt: () => Promise<T>, signal?: AbortSignal, repeatable = true): Promise<T> {
     const until = performance.now() + this.retryFor;
     let untried = this.retryFor > 0 ? this.servers.length : 0;
+    let refusal: WasmillError | undefined; // the latest error response
     for (let pause = firstPause; ; pause = Math.min(2 * pause, lastPause)) {
       try {
         return await attempt();
       } catch (e) {
-        if (!(e instanceof WasmillError && e.retriable && (repeatable || refusedEarly(e)))) throw e;
+        if (!(e instanceof WasmillError)) throw e;
+        if (e.code !== "UNREACHABLE") refusal = e;
+        else if (refusal) e.message += `, after the server had responded with ${refusal.message}`;
+        if (!(e.retriable && (repeatable || refusedEarly(e)))) throw e;
         const longest = e.code === "THROTTLING_QUOTA_EXCEEDED" ? Infinity : this.retryFor / 2;
         const advised = Math.min(Number(e.fields["retry_after_ms"] ?? 0), longest);
         const rest = Math.max(pause * (0.5 + Math.random() / 2), advised);

@@ -147,10 +147,15 @@ class Transport:
         clock = asyncio.get_running_loop().time
         until, pause = clock() + self.retry_for, FIRST_PAUSE
         untried = len(self._servers) if self.retry_for > 0 else 0
+        refusal = None  # the latest error response
         while True:
             try:
                 return await attempt()
             except WasmillError as e:
+                if e.name != "UNREACHABLE":
+                    refusal = e
+                elif refusal is not None:
+                    e.args = (f"{e}, after the server had responded with {refusal}",)
                 untried -= 1
                 advised = e.fields.get("retry_after_ms", 0) / 1000
                 if e.name != "THROTTLING_QUOTA_EXCEEDED":
