@@ -124,10 +124,11 @@ func (a commands) showLagging(w io.Writer, c *client.Cluster) error {
 func (a commands) movesTable(w io.Writer, moves []client.Move) error {
 	t := display.NewTable(table.Row{"partition", "from brokers", "to brokers", "to go", "rate"}, 4, 5)
 	for _, m := range moves {
-		t.AppendRow(table.Row{
-			fmt.Sprintf("%s/%d", m.Topic, m.Partition), strings.Join(m.From, ", "), strings.Join(m.To, ", "),
-			display.Size(m.BehindBytes), display.Size(m.BytesPerSecond) + "/s",
-		})
+		toGo, rate := "-", "-" // unknown until the move has begun
+		if m.BehindBytes > 0 || m.BytesPerSecond > 0 {
+			toGo, rate = display.Size(m.BehindBytes), display.Size(m.BytesPerSecond)+"/s"
+		}
+		t.AppendRow(table.Row{fmt.Sprintf("%s/%d", m.Topic, m.Partition), strings.Join(m.From, ", "), strings.Join(m.To, ", "), toGo, rate})
 	}
 	return display.Render(w, t)
 }
