@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -84,6 +85,14 @@ func (a commands) export(ctx context.Context, c *resource.Cluster, dir string, p
 	if len(e.Omissions) > 0 && !partial {
 		return exit.Hinted(fmt.Errorf("%s may not read:\n  %s", c.Caller.Principal, strings.Join(e.Omissions, "\n  ")),
 			"Nothing was written. Export as an administrator, or add --partial.")
+	}
+	groups := map[string]bool{}
+	for _, q := range c.ShareQueues {
+		groups[strconv.Quote(q.ShareGroup)] = true
+	}
+	if len(groups) > 0 {
+		e.Notes = append(e.Notes, "the settings of share groups are not exported; copy them with kafka-configs.sh: "+
+			strings.Join(slices.Sorted(maps.Keys(groups)), ", "))
 	}
 	if len(e.Files) == 0 {
 		e.AddFile("", "topics", ".yaml", []byte("topics: []\n"))

@@ -187,6 +187,8 @@ func describeCause(c *client.DeadLetterCause) (source, origin, cause string) {
 		return "-", "-", "not a dead letter"
 	case c.Kind == api.DeadLetterOfQueue && c.Message != "":
 		return c.Topic, "queue " + c.Queue, c.Message
+	case c.Kind == api.DeadLetterOfQueue && strings.HasPrefix(c.Queue, "share:"):
+		return c.Topic, "queue " + c.Queue, fmt.Sprintf("rejected or never accepted (deliveries: %d)", c.Deliveries)
 	case c.Kind == api.DeadLetterOfQueue:
 		return c.Topic, "queue " + c.Queue, fmt.Sprintf("not acknowledged (deliveries: %d)", c.Deliveries)
 	case c.Kind == api.DeadLetterOfSink:

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -58,7 +59,22 @@ func (p *Plan) prune(ctx context.Context) error {
 		}
 		p.Changes = append(p.Changes, change)
 	}
+	p.checkShareGroups(doomed)
 	return nil
+}
+
+// checkShareGroups reports the share groups that use a deleted resource. Without its dead-letter topic, a group would stall.
+func (p *Plan) checkShareGroups(doomed map[resource.Ref]*Node) {
+	deletes := func(kind, name string) bool { return doomed[resource.Ref{Kind: kind, Name: name}] != nil }
+	for _, q := range p.Cluster.ShareQueues {
+		switch {
+		case deletes(resource.KindTopic, q.Topic) || deletes(resource.KindView, q.Topic):
+			p.Notes = append(p.Notes, fmt.Sprintf("share group %q reads %s, which --prune deletes", q.ShareGroup, q.Topic))
+		case deletes(resource.KindTopic, q.DeadLetterTopic):
+			p.Conflicts.Add(manifest.Position{}, "--prune would delete topic %s, which share group %q needs for dead letters; "+
+				"declare the topic, or delete the group", q.DeadLetterTopic, q.ShareGroup)
+		}
+	}
 }
 
 // checkRemaining adds a conflict for each undeclared resource that stays and needs a deleted one.

@@ -25,6 +25,8 @@ type Cluster struct {
 	Temporary bool
 	// Switches means that the cluster has deployments, and installs built-in plugins itself.
 	Switches bool
+	// ShareQueues are the queues of share groups, which manifests do not declare. Listing the queues sets them.
+	ShareQueues []api.Queue
 	// Warn receives the broker's warnings about the resource that is being stored.
 	Warn func(text string)
 

@@ -17,8 +17,10 @@ type Queue struct {
 
 func listQueues(ctx context.Context, c *Cluster) (list []Resource, err error) {
 	queues, err := c.Queues(ctx)
+	c.ShareQueues = nil
 	for _, q := range queues {
-		if q.ShareGroup != "" { // its consumers create it
+		if q.ShareGroup != "" {
+			c.ShareQueues = append(c.ShareQueues, q)
 			continue
 		}
 		list = append(list, &Queue{q.Name, api.QueueSpec{
