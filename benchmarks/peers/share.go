@@ -13,8 +13,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// shareGroup is a peer whose consumers are the franz-go members of a new share group, with the default settings. They accept
-// the records of a poll with the next one.
+// With the defaults, 16 members exhaust the locks, and Kafka is idle while their fetches wait for 5 seconds.
+const (
+	shareLocks   = "4000" // the most that Kafka allows by default
+	shareMaxWait = 10 * time.Millisecond
+)
+
+// shareGroup is a peer whose consumers are the franz-go members of a new share group. They accept the records of a poll with
+// the next one.
 type shareGroup struct {
 	peer
 	members chan *kgo.Client // that do not consume yet
@@ -46,7 +52,10 @@ func (w workload) shareTurn(ctx context.Context, p peer, t topic, warm, each tim
 	name := rand.Text()
 	configure := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name,
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
+			{Name: "share.auto.offset.reset", Value: new("earliest")},
+			{Name: "share.partition.max.record.locks", Value: new(shareLocks)},
+		},
 	}}}
 	configured, err := configure.RequestWith(ctx, admin)
 	if err == nil {
@@ -57,7 +66,7 @@ func (w workload) shareTurn(ctx context.Context, p peer, t topic, warm, each tim
 	}
 	g := &shareGroup{peer: p, members: make(chan *kgo.Client, w.connections)}
 	for range w.connections {
-		c, err := kgo.NewClient(kafkaSeeds(p), kgo.ShareGroup(name), kgo.ConsumeTopics(t.name))
+		c, err := kgo.NewClient(kafkaSeeds(p), kgo.ShareGroup(name), kgo.ConsumeTopics(t.name), kgo.FetchMaxWait(shareMaxWait))
 		if err != nil {
 			return sample{}, err
 		}
