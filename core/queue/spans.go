@@ -62,8 +62,10 @@ type spans []span
 
 // search returns the index of the first span that ends after p, and whether it contains p.
 func (ss spans) search(p Place) (int, bool) {
-	i := sort.Search(len(ss), func(i int) bool { return ss[i].end().compare(p) > 0 })
-	return i, i < len(ss) && ss[i].first().compare(p) <= 0
+	i := sort.Search(len(ss), func(i int) bool {
+		return ss[i].Partition > p.Partition || ss[i].Partition == p.Partition && ss[i].To > p.Offset
+	})
+	return i, i < len(ss) && ss[i].Partition == p.Partition && ss[i].From <= p.Offset
 }
 
 // beginning returns the index that a span which begins at p has or would have, and whether there is one.
@@ -86,8 +88,7 @@ func (ss spans) get(p Place) (status, bool) {
 }
 
 func (ss *spans) set(p Place, to status) {
-	ss.remove(p)
-	i, _ := ss.search(p)
+	i := ss.remove(p)
 	if i > 0 && (*ss)[i-1].end() == p && (*ss)[i-1].status == to {
 		(*ss)[i-1].To++
 		return
@@ -95,10 +96,11 @@ func (ss *spans) set(p Place, to status) {
 	*ss = slices.Insert(*ss, i, span{Range{p.Partition, p.Offset, p.Offset + 1}, to})
 }
 
-func (ss *spans) remove(p Place) {
+// remove returns the index of the first span after p.
+func (ss *spans) remove(p Place) int {
 	i, ok := ss.search(p)
 	if !ok {
-		return
+		return i
 	}
 	switch s := &(*ss)[i]; {
 	case s.len() == 1:
@@ -107,9 +109,12 @@ func (ss *spans) remove(p Place) {
 		s.From++
 	case p.Offset == s.To-1:
 		s.To--
+		i++
 	default:
 		rest := *s
 		s.To, rest.From = p.Offset, p.Offset+1
-		*ss = slices.Insert(*ss, i+1, rest)
+		i++
+		*ss = slices.Insert(*ss, i, rest)
 	}
+	return i
 }
