@@ -115,12 +115,15 @@ func (s *ShareService) Undo(ctx context.Context, session ShareSession, topics ..
 }
 
 // Acknowledge settles records of a session. For each partition it carries out all actions or, with an error, none; after a
-// timeout it is unknown which. This broker need not lead the partitions.
-func (s *ShareService) Acknowledge(ctx context.Context, session ShareSession, topic string, acks []dispatch.PartitionActions) ([]error, error) {
+// timeout it is unknown which. This broker need not lead the partitions. fetching means that a Fetch of the session runs
+// concurrently, whose write the acknowledgments may share.
+func (s *ShareService) Acknowledge(
+	ctx context.Context, session ShareSession, topic string, acks []dispatch.PartitionActions, fetching bool,
+) ([]error, error) {
 	if err := s.b.readers.Group(ctx, session.Group, topic); err != nil {
 		return nil, err
 	}
-	return s.b.shares.Acknowledge(ctx, session, topic, acks), nil
+	return s.b.shares.Acknowledge(ctx, session, topic, acks, fetching), nil
 }
 
 // Lock returns how long a consumer of a group holds a record, or 0 if the group has not fetched from this broker.

@@ -43,6 +43,7 @@ type Visit func(p queue.Place, r *record.Record, fetched int64) bool
 type Read struct {
 	queue.Scan
 	Truncated bool // the log has lost records: it ends at To, before From
+	More      bool // the range has committed records after To
 	// LeaderEpoch, unless 0, is the epoch under which the queue's position, or To if Truncated, was found valid.
 	LeaderEpoch int32
 	Err         error
@@ -96,13 +97,20 @@ func (c *Coordinator) change(name string, apply func(q *queue.Queue) (*queue.Que
 
 // update is change for a queue that must exist. now is in milliseconds since 1970.
 func (c *Coordinator) update(name string, apply func(q *queue.Queue, now int64)) error {
-	return c.change(name, func(q *queue.Queue) (*queue.Queue, error) {
+	return c.updateWithin(0, name, apply)
+}
+
+// updateWithin is update with the linger of statelog.Log.SubmitWithin.
+func (c *Coordinator) updateWithin(linger time.Duration, name string, apply func(q *queue.Queue, now int64)) error {
+	own := &change{name: name, apply: func(q *queue.Queue) (*queue.Queue, error) {
 		if q == nil {
 			return nil, Unknown(name)
 		}
 		apply(q, time.Now().UnixMilli())
 		return q, nil
-	})
+	}}
+	err := c.log.SubmitWithin(own, linger)
+	return cmp.Or(err, own.err)
 }
 
 // Unknown is the error for a queue that does not exist.

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -22,6 +23,7 @@ type topic struct {
 	failure error         // of reads
 	write   func(record.Record) error
 
+	perRead  int64                             // bounds the records of a range in one read, unless 0
 	recordAt func(offset int64) *record.Record // replaces record, unless nil
 }
 
@@ -38,9 +40,11 @@ func (m *topic) Read(_ context.Context, _ *queue.Queue, ranges []queue.Range, _ 
 	for _, asked := range ranges {
 		r := Read{Err: m.failure}
 		r.Partition = asked.Partition
-		for r.From, r.To = asked.From, asked.From; r.Err == nil && r.To < min(asked.To, m.end) && visit(queue.Place{Partition: r.Partition, Offset: r.To}, m.at(r.To), 0); r.To++ {
+		end := min(asked.To, m.end, asked.From+cmp.Or(m.perRead, m.end))
+		for r.From, r.To = asked.From, asked.From; r.Err == nil && r.To < end && visit(queue.Place{Partition: r.Partition, Offset: r.To}, m.at(r.To), 0); r.To++ {
 			r.Found = append(r.Found, r.To)
 		}
+		r.More = r.Err == nil && r.To < min(asked.To, m.end)
 		reads = append(reads, r)
 	}
 	return reads, nil

@@ -162,7 +162,7 @@ func shuffled(ranges []queue.Range) []queue.Range {
 func (c *Coordinator) deliver(name string, l *line, s *selection, waiters []*waiter) error {
 	var shares []Received
 	err := c.update(name, func(q *queue.Queue, now int64) {
-		for same := s.observe(q, now); same && len(s.records) > 0 && len(shares) < len(waiters); {
+		for same := s.observe(q, now); same && s.offered < len(s.records) && len(shares) < len(waiters); {
 			shares = append(shares, s.lease(q, waiters[len(shares)].Want, now))
 		}
 	})
@@ -188,10 +188,10 @@ func (s *selection) lease(q *queue.Queue, want Want, now int64) Received {
 		return Received{Ready: true}
 	}
 	got := Received{Topic: q.Topic, TopicID: q.Source.ID, LeaseMS: cmp.Or(want.LeaseMS, q.LeaseMS)}
-	got.Records = make([]Delivery, 0, min(len(s.records), want.MaxRecords))
+	got.Records = make([]Delivery, 0, min(len(s.records)-s.offered, want.MaxRecords))
 	id := cmp.Or(want.Lease, rand.Uint64()|1) // random, so that no receipt of a deleted queue or topic fits its successor
-	for alone := false; !alone && len(s.records) > 0 && len(got.Records) < want.MaxRecords && got.Bytes < want.bytes(); s.records = s.records[1:] {
-		r := &s.records[0]
+	for alone := false; !alone && s.offered < len(s.records) && len(got.Records) < want.MaxRecords && got.Bytes < want.bytes(); s.offered++ {
+		r := &s.records[s.offered]
 		if alone = q.Suspect(r.Place); alone && len(got.Records) > 0 {
 			break
 		}

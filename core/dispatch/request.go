@@ -38,6 +38,8 @@ type Request struct {
 
 	Lease  uint64             `json:"lease,omitempty"`
 	Ranges []PartitionActions `json:"ranges,omitempty"`
+	// Receiving means that the sender of Ranges has a concurrent Receive.
+	Receiving bool `json:"receiving,omitempty"`
 	// Partitions restricts a Receive. It is sorted; nil stands for all.
 	Partitions []int32 `json:"partitions,omitempty"`
 	// Existing refuses a Put that would create the queue.

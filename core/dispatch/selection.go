@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/wasmill/wasmill/core/admission"
@@ -19,8 +20,6 @@ const (
 	usualRecordBytes           = 2 << 10
 	// maxPassed bounds the records that a read passes over between those that it wants.
 	maxPassed = 1 << 16
-	// maxPlanned bounds the records for which a selection allocates memory in advance.
-	maxPlanned = 512
 	// arenaBytes bounds the allocations that hold the keys and values of several records.
 	arenaBytes = 16 << 10
 	// headerBytes is the memory of a record.RecordHeader, which may take two bytes in a batch.
@@ -52,6 +51,8 @@ type selection struct {
 	held   int64 // of memory, until release
 
 	records    []selected
+	spare      *[]selected             // from spareRecords; nil before the first record
+	offered    int                     // records that lease has passed
 	blocked    []queue.Place           // records that the view rejected or failed on
 	reads      []Read                  // those that have come anywhere
 	delayed    map[int32][]queue.Timer // by partition
@@ -69,31 +70,51 @@ type selected struct {
 	need   queue.Need
 }
 
+var spareRecords = sync.Pool{New: func() any { return new([]selected) }}
+
 // read fills the selection. Its error is that of the first range that failed; the others count nevertheless.
 func (s *selection) read(ctx context.Context, topics Topics, ranges []queue.Range) error {
-	if len(ranges) == 0 {
-		return nil
-	}
 	s.room = s.queue.Room()
-	readBytes := max(s.limit*cmp.Or(s.recordBytes, usualRecordBytes), minReadBytes)
+	rest, err := s.readOnce(ctx, topics, ranges)
+	// Batches that begin with delivered records leave a selection short. A view or skipped records make a read slow instead.
+	if err == nil && len(s.records) > 0 && !s.full() && s.added < s.room && s.passed == 0 && s.delayed == nil && s.queue.Source.View == 0 {
+		first := len(s.reads)
+		_, err = s.readOnce(ctx, topics, rest)
+		// A new leader has validated only the stored position, not the first read. The next round repeats the validation.
+		s.reads = append(s.reads[:first], slices.DeleteFunc(s.reads[first:], func(r Read) bool { return r.LeaderEpoch != 0 || r.Truncated })...)
+	}
+	return err
+}
+
+// readOnce returns the ranges that have further records.
+func (s *selection) readOnce(ctx context.Context, topics Topics, ranges []queue.Range) (rest []queue.Range, _ error) {
+	if len(ranges) == 0 {
+		return nil, nil
+	}
+	readBytes := max((s.limit-len(s.records))*cmp.Or(s.recordBytes, usualRecordBytes), minReadBytes)
 	if s.skipping {
 		readBytes = max(readBytes, skipBytes)
 	}
 	reads, err := topics.Read(ctx, s.queue, ranges, min(readBytes, s.bytes), s.visit)
-	for _, r := range reads {
+	for i, r := range reads {
+		if r.More {
+			rest = append(rest, queue.Range{Partition: r.Partition, From: r.To, To: ranges[i].To})
+		}
 		if err = cmp.Or(err, r.Err); r.To != r.From || r.LeaderEpoch != 0 {
 			r.Delayed = s.delayedIn(r.Range)
 			s.reads = append(s.reads, r)
 		}
 	}
-	return cmp.Or(err, s.refusal)
+	return rest, cmp.Or(err, s.refusal)
 }
+
+func (s *selection) full() bool { return len(s.records) >= s.limit || s.bytes <= 0 }
 
 // visit is the Visit of a read.
 func (s *selection) visit(p queue.Place, r *record.Record, fetched int64) bool {
 	need := s.queue.Need(p, s.now)
 	switch {
-	case len(s.records) >= s.limit || s.bytes <= 0 || need == queue.FirstDelivery && s.added == s.room:
+	case s.full() || need == queue.FirstDelivery && s.added == s.room:
 		return false
 	case !slices.Contains(s.needs, need):
 		s.passed++
@@ -121,8 +142,9 @@ func (s *selection) visit(p queue.Place, r *record.Record, fetched int64) bool {
 	if taken, s.refusal = s.memory.Grow(fetched+s.held, int64(size)); s.refusal != nil {
 		return false
 	}
-	if s.records == nil {
-		s.records = make([]selected, 0, min(s.limit, s.bytes/size+1, maxPlanned))
+	if s.spare == nil {
+		s.spare = spareRecords.Get().(*[]selected)
+		s.records = *s.spare
 	}
 	s.held, s.bytes, s.copied = s.held+taken, s.bytes-size, s.copied+size
 	s.records = append(s.records, selected{p, s.clone(r), need})
@@ -176,7 +198,12 @@ func (s *selection) admit(records int64) error {
 // release gives back the memory of the records. It is idempotent.
 func (s *selection) release() {
 	s.memory.Release(s.held)
-	s.held, s.records = 0, nil
+	if s.spare != nil {
+		clear(s.records)
+		*s.spare = s.records[:0]
+		spareRecords.Put(s.spare)
+	}
+	s.held, s.records, s.spare = 0, nil, nil
 }
 
 // footprint is about how many bytes a copy of a record takes.

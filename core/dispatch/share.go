@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"slices"
+	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/queue"
@@ -9,10 +10,13 @@ import (
 
 // The operations for share groups. They need agreed version 20.
 const (
-	SettleRanges Do = "settle_ranges" // Source, Lease, Ranges; answered with Refusals
+	SettleRanges Do = "settle_ranges" // Source, Lease, Ranges, Receiving; answered with Refusals
 	EndLeases    Do = "end_leases"    // Lease
 	Seek         Do = "seek"          // Source, Start and Epochs; a negative start leaves its partition as it is
 )
+
+// settleLinger is how long acknowledgments wait for the leases of a concurrent receive, so that one sync serves both.
+const settleLinger = 2 * time.Millisecond
 
 // PartitionActions are the actions of a consumer on the records of one partition.
 type PartitionActions struct {
@@ -36,8 +40,12 @@ func (r Refusal) Err() error {
 
 // updateAt is update for a request whose offsets are those of r.Source.
 func (c *Coordinator) updateAt(r *Request, apply func(q *queue.Queue, now int64)) error {
+	var linger time.Duration
+	if q := c.written(r.Queue); r.Receiving && q != nil && q.Room() > 0 { // without room, the receive waits for this change
+		linger = settleLinger
+	}
 	var other bool
-	err := c.update(r.Queue, func(q *queue.Queue, now int64) {
+	err := c.updateWithin(linger, r.Queue, func(q *queue.Queue, now int64) {
 		if other = q.Source.ID != r.Source.ID; !other {
 			apply(q, now)
 		}

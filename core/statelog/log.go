@@ -8,6 +8,7 @@ package statelog
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
@@ -75,7 +76,10 @@ func New[C any](what string, p Partition, m Machine[C]) *Log[C] {
 }
 
 // Submit has a change carried out, and returns when that is written. The error is that of all changes of its turn.
-func (l *Log[C]) Submit(change C) error {
+func (l *Log[C]) Submit(change C) error { return l.SubmitWithin(change, 0) }
+
+// SubmitWithin is Submit for a change that waits up to linger for a later one, so that both share an entry.
+func (l *Log[C]) SubmitWithin(change C, linger time.Duration) error {
 	l.mu.Lock()
 	if l.waiting == nil {
 		l.waiting = &round[C]{done: make(chan struct{})}
@@ -83,6 +87,13 @@ func (l *Log[C]) Submit(change C) error {
 	own := l.waiting
 	own.changes = append(own.changes, change)
 	l.mu.Unlock()
+	if linger > 0 {
+		select {
+		case <-own.done:
+			return own.err
+		case <-time.After(linger):
+		}
+	}
 	select {
 	case <-own.done:
 	case l.turn <- struct{}{}:

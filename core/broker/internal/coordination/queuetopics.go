@@ -100,6 +100,7 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 			end := max(asked.From, min(asked.To, p.NextOffset))
 			r.Err = scanner.scan(ctx, p.Batches, &r.Scan, end)
 			stopped = r.Err == nil && r.To < end // the batches of the other ranges need not be unpacked
+			r.More = r.To < min(asked.To, p.HighWatermark)
 		}
 	}
 	return reads, nil

@@ -189,11 +189,12 @@ func (s *Service) Undo(ctx context.Context, session Session, t *Topic) {
 }
 
 // Acknowledge implements broker.ShareService.Acknowledge.
-func (s *Service) Acknowledge(ctx context.Context, session Session, topic string, acks []dispatch.PartitionActions) []error {
+func (s *Service) Acknowledge(ctx context.Context, session Session, topic string, acks []dispatch.PartitionActions, fetching bool) []error {
 	// The acknowledgments of a client that has disconnected still count.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTimeout)
 	defer cancel()
-	errs, r := make([]error, len(acks)), dispatch.Request{Do: dispatch.SettleRanges, Source: s.queues.Source(topic), Lease: session.Lease}
+	errs := make([]error, len(acks))
+	r := dispatch.Request{Do: dispatch.SettleRanges, Source: s.queues.Source(topic), Lease: session.Lease, Receiving: fetching}
 	g, err := s.lookUp(ctx, session.Group)
 	if err != nil {
 		return slices.Repeat([]error{err}, len(acks))

@@ -3,6 +3,8 @@ package share
 import (
 	"context"
 	"math"
+	"slices"
+	"sort"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -31,7 +33,8 @@ type batch = kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch
 
 // acks are the acknowledgments of a request.
 type acks struct {
-	renew bool // the request may renew locks
+	renew    bool // the request may renew locks
+	fetching bool // it fetches while these are settled
 
 	topics [][16]byte // in the order of the request
 	of     map[[16]byte][]dispatch.PartitionActions
@@ -92,6 +95,34 @@ func (a *acks) translate(batches []batch) (list []queue.RangeAction, _ error) {
 	return list, nil
 }
 
+// onlyAccepts reports whether there are acknowledgments, and all of them finish their records.
+func (a *acks) onlyAccepts() bool {
+	for _, partitions := range a.of {
+		for _, p := range partitions {
+			if slices.ContainsFunc(p.Actions, func(one queue.RangeAction) bool { return one.Action != queue.Ack }) {
+				return false
+			}
+		}
+	}
+	return a.count > 0
+}
+
+// withoutAccepted removes the records that settle has accepted from those of a topic. A concurrent fetch can have leased them
+// again, if their locks had run out.
+func (a *acks) withoutAccepted(topic [16]byte, records []dispatch.Delivery) []dispatch.Delivery {
+	accepted := map[int32][]queue.RangeAction{}
+	for _, p := range a.of[topic] {
+		if a.errs[partition{topic, p.Partition}] == nil {
+			accepted[p.Partition] = p.Actions
+		}
+	}
+	return slices.DeleteFunc(records, func(d dispatch.Delivery) bool {
+		ranges := accepted[d.Receipt.Partition]
+		i := sort.Search(len(ranges), func(i int) bool { return ranges[i].To > d.Receipt.Offset })
+		return i < len(ranges) && ranges[i].From <= d.Receipt.Offset
+	})
+}
+
 // settle carries out the valid acknowledgments, and puts the results into a.errs.
 func (h *handlers) settle(ctx context.Context, s *session, a *acks) {
 	ctx = context.WithoutCancel(ctx) // they count even if the client has disconnected
@@ -105,7 +136,7 @@ func (h *handlers) settle(ctx context.Context, s *session, a *acks) {
 		var errs []error
 		name, err := h.nameOf(ctx, id)
 		if err == nil {
-			errs, err = h.shares.Acknowledge(ctx, s.ShareSession, name, valid)
+			errs, err = h.shares.Acknowledge(ctx, s.ShareSession, name, valid, a.fetching && len(a.topics) == 1)
 		}
 		for i, p := range valid {
 			if a.errs[partition{id, p.Partition}] = err; err == nil {

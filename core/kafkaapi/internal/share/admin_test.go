@@ -266,7 +266,7 @@ func TestPermissions(t *testing.T) {
 	write()
 	beat, start := broker.MemberBeat{Member: "m", Names: []string{"jobs"}}, map[string]map[int32]int64{"jobs": {0: 0}}
 	refused(errcode.GroupAuthorizationFailed, map[string]error{
-		"Heartbeat": errorOf(svc.Heartbeat(ctx, "g", beat)), "Fetch": fetch(ctx), "Acknowledge": errorOf(svc.Acknowledge(ctx, session, "jobs", nil)),
+		"Heartbeat": errorOf(svc.Heartbeat(ctx, "g", beat)), "Fetch": fetch(ctx), "Acknowledge": errorOf(svc.Acknowledge(ctx, session, "jobs", nil, false)),
 		"Positions": errorOf(svc.Positions(ctx, "g")), "Seek": errorOf(svc.Seek(ctx, "g", start)), "Settings": errorOf(svc.Settings(ctx, "g")),
 	})
 	grant("read", "group", "g")
@@ -279,7 +279,7 @@ func TestPermissions(t *testing.T) {
 	must(t, errorOf(svc.Heartbeat(f.Admin(), "g", beat)))
 	deadLetters := changeOf("errors.deadletterqueue.topic.name=dead")
 	refused(errcode.TopicAuthorizationFailed, map[string]error{
-		"Heartbeat": errorOf(svc.Heartbeat(ctx, "g", beat)), "Fetch": fetch(ctx), "Acknowledge": errorOf(svc.Acknowledge(ctx, session, "jobs", nil)),
+		"Heartbeat": errorOf(svc.Heartbeat(ctx, "g", beat)), "Fetch": fetch(ctx), "Acknowledge": errorOf(svc.Acknowledge(ctx, session, "jobs", nil, false)),
 		"Seek": sought["jobs"], "Forget": forgotten["jobs"], "dead letters": svc.Configure(ctx, "g", deadLetters),
 	})
 	must(t, svc.Configure(f.Admin(), "g", deadLetters))

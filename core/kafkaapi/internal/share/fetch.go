@@ -28,27 +28,48 @@ func (h *handlers) fetch(ctx context.Context, r *wire.Request, q *kmsg.ShareFetc
 	if err != nil {
 		return &kmsg.ShareFetchResponse{ErrorCode: acknowledgeCode(err), ErrorMessage: message(err)}, nil
 	}
-	// The acknowledgments come first. Otherwise this response could have a record again that it also reports as accepted.
-	h.settle(ctx, s, a)
+	f := &broker.ShareFetch{Session: s.ShareSession, MaxRecords: int(q.MaxRecords), MaxBytes: int(q.MaxBytes), Wait: wait}
+	var ids [][16]byte
+	switch {
+	case q.ShareSessionEpoch == closeEpoch:
+		h.settle(ctx, s, a)
+		h.close(ctx, s)
+	case q.IsRenewAck:
+		h.settle(ctx, s, a)
+	default:
+		ids = h.resolve(ctx, f, partitions)
+		if err := h.settleAndFetch(ctx, r, s, a, f, ids); err != nil {
+			return nil, err
+		}
+		h.recheck(ctx, s, f, ids)
+	}
 	out := newResponse()
 	for _, p := range named {
 		err, one := a.errs[p], out.partition(p)
 		one.AcknowledgeErrorCode, one.AcknowledgeErrorMessage = acknowledgeCode(err), message(err)
 	}
-	f := &broker.ShareFetch{Session: s.ShareSession, MaxRecords: int(q.MaxRecords), MaxBytes: int(q.MaxBytes), Wait: wait}
-	switch {
-	case q.ShareSessionEpoch == closeEpoch:
-		h.close(ctx, s)
-	case !q.IsRenewAck:
-		ids := h.resolve(ctx, f, partitions)
-		r.Defer(h.shares.Fetch(ctx, f))
-		h.recheck(ctx, s, f, ids)
-		if err := h.fill(ctx, out, f, ids); err != nil {
-			return nil, err
-		}
+	if err := h.fill(ctx, out, f, ids); err != nil {
+		return nil, err
 	}
 	out.AcquisitionLockTimeoutMillis = int32(cmp.Or(f.Lock, h.shares.Lock(s.Group)).Milliseconds())
 	return out.ShareFetchResponse, nil
+}
+
+// settleAndFetch reads records while acceptances are being written. Other acknowledgments come first, because they could
+// apply to the new delivery of a record whose lock has run out. So do all if the fetch cannot wait for the locks that they free.
+func (h *handlers) settleAndFetch(ctx context.Context, r *wire.Request, s *session, a *acks, f *broker.ShareFetch, ids [][16]byte) error {
+	settle, fetch := func() { h.settle(ctx, s, a) }, func() { r.Defer(h.shares.Fetch(ctx, f)) }
+	if a.fetching = a.onlyAccepts() && f.Wait > 0; !a.fetching {
+		settle()
+		fetch()
+		return nil
+	}
+	steps := []func(){settle, fetch} // acknowledgments that begin after the leases cannot share their entry
+	err := wire.Each(len(steps), len(steps), func(i int) { steps[i]() })
+	for i, t := range f.Topics {
+		t.Received.Records = a.withoutAccepted(ids[i], t.Received.Records)
+	}
+	return err
 }
 
 // acksOf returns the acknowledgments of a request, and all partitions that it names.

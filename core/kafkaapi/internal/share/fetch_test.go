@@ -55,6 +55,22 @@ func TestAcknowledgmentsApplyWhollyOrNotAtAll(t *testing.T) {
 	f.awaitBacklog("jobs", api.QueueBacklog{Total: 2, Leased: 2})
 }
 
+func TestAFetchOmitsTheRecordsThatItAccepts(t *testing.T) {
+	f := start(t, kafkatest.Options{}, 1)
+	f.configure("share.record.lock.duration.ms=1000")
+	f.send("jobs", 0, "accepted", "forgotten")
+	m := f.join("ann", "jobs")
+	m.fetch(9, "accepted@0#1 forgotten@1#1")
+	f.awaitBacklog("jobs", api.QueueBacklog{Total: 2, Available: 2})
+	q := m.request(9, patience/2)
+	q.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: f.id("jobs"), Partitions: []kmsg.ShareFetchRequestTopicPartition{{
+		AcknowledgementBatches: []kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{{AcknowledgeTypes: []int8{accept}}},
+	}}}}
+	if got := f.describe(m.ask(q)); got != "forgotten@1#2" {
+		t.Errorf("fetched %q", got)
+	}
+}
+
 func TestSessions(t *testing.T) {
 	f := start(t, kafkatest.Options{}, 1)
 	f.send("jobs", 0, "a", "b", "c")

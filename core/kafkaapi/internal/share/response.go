@@ -42,12 +42,13 @@ func (r *response) partition(p partition) *kmsg.ShareFetchResponseTopicPartition
 
 var builders = sync.Pool{New: func() any { return new(record.Builder) }}
 
-// addRecords encodes the leased records of a topic as new batches at their offsets. It reorders them.
+// addRecords encodes the leased records of a topic as new batches at their offsets. It can reorder them.
 func (r *response) addRecords(topic [16]byte, all []dispatch.Delivery) error {
-	order := func(a, b dispatch.Delivery) int {
-		return cmp.Or(cmp.Compare(a.Receipt.Partition, b.Receipt.Partition), cmp.Compare(a.Receipt.Offset, b.Receipt.Offset))
+	if !ascend(all) {
+		slices.SortFunc(all, func(a, b dispatch.Delivery) int {
+			return cmp.Or(cmp.Compare(a.Receipt.Partition, b.Receipt.Partition), cmp.Compare(a.Receipt.Offset, b.Receipt.Offset))
+		})
 	}
-	slices.SortFunc(all, order)
 	builder := builders.Get().(*record.Builder)
 	defer builders.Put(builder)
 	for len(all) > 0 {
@@ -68,6 +69,22 @@ func (r *response) addRecords(topic [16]byte, all []dispatch.Delivery) error {
 		record.Batch(out.Records[before:]).SetBaseOffset(first.Offset)
 	}
 	return nil
+}
+
+// ascend reports whether the records of each partition are in order. They are, unless some are redelivered.
+func ascend(all []dispatch.Delivery) bool {
+	last := map[int32]int64{}
+	for i := 1; i < len(all); i++ {
+		before, at := all[i-1].Receipt.Place, all[i].Receipt.Place
+		if before.Partition != at.Partition {
+			last[before.Partition] = before.Offset
+			before.Offset = last[at.Partition]
+		}
+		if before.Offset > at.Offset {
+			return false
+		}
+	}
+	return true
 }
 
 // acquire adds an offset to the acquired ranges. They have no gaps, so that a client acknowledges only records.
