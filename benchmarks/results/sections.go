@@ -44,6 +44,11 @@ var sections = []section{
 		trial: peersTrial, minutes: 12, diskGB: 8,
 	},
 	{
+		name:    "share",
+		command: "go run ./benchmarks/peers -peers kafka -fill-cache=false -limit 2m -v -warm-limit 6m -each 4s -only share-1,share-16",
+		trial:   peersTrial, minutes: 15, diskGB: 4,
+	},
+	{
 		name: "failover", command: "go run ./benchmarks/cluster -only loss -partitions 1000 -rounds 3",
 		trial: "-partitions 12 -rounds 1", minutes: 2, diskGB: 2,
 	},
