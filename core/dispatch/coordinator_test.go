@@ -24,6 +24,7 @@ type topic struct {
 	write   func(record.Record) error
 
 	perRead  int64                             // bounds the records of a range in one read, unless 0
+	hangsAt  int64                             // a read from this offset does not return, unless 0
 	recordAt func(offset int64) *record.Record // replaces record, unless nil
 }
 
@@ -36,7 +37,11 @@ func (m *topic) at(offset int64) *record.Record {
 
 func (*topic) Source(string) queue.Source { return queue.Source{ID: 1, Partitions: 1} }
 
-func (m *topic) Read(_ context.Context, _ *queue.Queue, ranges []queue.Range, _ int, visit Visit) (reads []Read, _ error) {
+func (m *topic) Read(ctx context.Context, _ *queue.Queue, ranges []queue.Range, _ int, visit Visit) (reads []Read, _ error) {
+	if m.hangsAt != 0 && ranges[0].From == m.hangsAt {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	for _, asked := range ranges {
 		r := Read{Err: m.failure}
 		r.Partition = asked.Partition

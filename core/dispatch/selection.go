@@ -20,6 +20,8 @@ const (
 	usualRecordBytes           = 2 << 10
 	// maxPassed bounds the records that a read passes over between those that it wants.
 	maxPassed = 1 << 16
+	// topUpWait bounds the second read of a selection.
+	topUpWait = 100 * time.Millisecond
 	// arenaBytes bounds the allocations that hold the keys and values of several records.
 	arenaBytes = 16 << 10
 	// headerBytes is the memory of a record.RecordHeader, which may take two bytes in a batch.
@@ -78,12 +80,20 @@ func (s *selection) read(ctx context.Context, topics Topics, ranges []queue.Rang
 	rest, err := s.readOnce(ctx, topics, ranges)
 	// Batches that begin with delivered records leave a selection short. A view or skipped records make a read slow instead.
 	if err == nil && len(s.records) > 0 && !s.full() && s.added < s.room && s.passed == 0 && s.delayed == nil && s.queue.Source.View == 0 {
-		first := len(s.reads)
-		_, err = s.readOnce(ctx, topics, rest)
-		// A new leader has validated only the stored position, not the first read. The next round repeats the validation.
-		s.reads = append(s.reads[:first], slices.DeleteFunc(s.reads[first:], func(r Read) bool { return r.LeaderEpoch != 0 || r.Truncated })...)
+		s.topUp(ctx, topics, rest)
 	}
 	return err
+}
+
+// topUp reads a second time. The selection already holds records and their memory, so it waits only briefly for more.
+func (s *selection) topUp(ctx context.Context, topics Topics, ranges []queue.Range) {
+	ctx, cancel := context.WithTimeout(ctx, topUpWait)
+	defer cancel()
+	first := len(s.reads)
+	_, _ = s.readOnce(ctx, topics, ranges) // the next round reports an error that persists
+	// A new leader has validated only the stored position, not the first read. The next round repeats the validation.
+	kept := slices.DeleteFunc(s.reads[first:], func(r Read) bool { return r.LeaderEpoch != 0 || r.Truncated })
+	s.reads = s.reads[:first+len(kept)]
 }
 
 // readOnce returns the ranges that have further records.

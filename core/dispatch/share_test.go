@@ -43,13 +43,18 @@ func TestAcknowledgmentsShareTheEntryOfAReceive(t *testing.T) {
 }
 
 func TestAShortReadIsContinuedOnce(t *testing.T) {
-	run(t, 10, 10, func(f fixture) {
+	run(t, 10, 20, func(f fixture) {
 		f.topic.perRead = 2
 		for _, first := range []int64{0, 4} {
 			got := f.ask(Request{Do: Receive, Want: Want{MaxRecords: 5}}).Received.Records
 			if len(got) != 4 || got[0].Receipt.Offset != first || got[3].Receipt.Offset != first+3 {
 				f.Errorf("received %+v, want 4 records from offset %d", got, first)
 			}
+		}
+		f.topic.end, f.topic.hangsAt = 20, 10
+		began := time.Now()
+		if got := f.ask(Request{Do: Receive, Want: Want{MaxRecords: 5}}).Received.Records; len(got) != 2 || time.Since(began) != topUpWait {
+			f.Errorf("received %d records after %v while the second read hung", len(got), time.Since(began))
 		}
 	})
 }
