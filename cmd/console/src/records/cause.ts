@@ -1,8 +1,9 @@
 import type { DeadLetterCause } from "../api";
 
-export function causeText({ kind, message = "", deliveries = 0 }: DeadLetterCause): string {
+export function causeText({ kind, queue, message = "", deliveries = 0 }: DeadLetterCause): string {
   if (kind !== "queue" || message) return message;
-  return `Not acknowledged after ${deliveries} ${deliveries === 1 ? "delivery" : "deliveries"}`;
+  const outcome = queue?.startsWith("share:") ? "Rejected or never accepted" : "Not acknowledged";
+  return `${outcome} after ${deliveries} ${deliveries === 1 ? "delivery" : "deliveries"}`;
 }
 
 export function originText({ kind, queue = "", sink = "", module = "" }: DeadLetterCause): string {
