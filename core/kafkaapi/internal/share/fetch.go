@@ -38,8 +38,12 @@ func (h *handlers) fetch(ctx context.Context, r *wire.Request, q *kmsg.ShareFetc
 		h.settle(ctx, s, a)
 	default:
 		ids = h.resolve(ctx, f, partitions)
-		if err := h.settleAndFetch(ctx, r, s, a, f, ids); err != nil {
+		if err := h.settleAndFetch(ctx, r, s, a, f); err != nil {
 			return nil, err
+		}
+		for i := 0; a.fetching && i < len(ids); i++ {
+			got := &f.Topics[i].Received
+			got.Records = a.withoutAccepted(ids[i], got.Records)
 		}
 		h.recheck(ctx, s, f, ids)
 	}
@@ -57,7 +61,7 @@ func (h *handlers) fetch(ctx context.Context, r *wire.Request, q *kmsg.ShareFetc
 
 // settleAndFetch reads records while acceptances are being written. Other acknowledgments come first, because they could
 // apply to the new delivery of a record whose lock has run out. So do all if the fetch cannot wait for the locks that they free.
-func (h *handlers) settleAndFetch(ctx context.Context, r *wire.Request, s *session, a *acks, f *broker.ShareFetch, ids [][16]byte) error {
+func (h *handlers) settleAndFetch(ctx context.Context, r *wire.Request, s *session, a *acks, f *broker.ShareFetch) error {
 	settle, fetch := func() { h.settle(ctx, s, a) }, func() { r.Defer(h.shares.Fetch(ctx, f)) }
 	if a.fetching = a.onlyAccepts() && f.Wait > 0; !a.fetching {
 		settle()
@@ -65,11 +69,7 @@ func (h *handlers) settleAndFetch(ctx context.Context, r *wire.Request, s *sessi
 		return nil
 	}
 	steps := []func(){settle, fetch} // acknowledgments that begin after the leases cannot share their entry
-	err := wire.Each(len(steps), len(steps), func(i int) { steps[i]() })
-	for i, t := range f.Topics {
-		t.Received.Records = a.withoutAccepted(ids[i], t.Received.Records)
-	}
-	return err
+	return wire.Each(len(steps), len(steps), func(i int) { steps[i]() })
 }
 
 // acksOf returns the acknowledgments of a request, and all partitions that it names.
