@@ -294,7 +294,7 @@ CI_LARGE  := ^Test(JoinStateIsBoundedOnABacklog|RowDoesNotLoadALargeTable|Schema
 # brokers in a cluster. CONTRIBUTING.md lists the checks for a release.
 CI_RACED := ./raftstore/group ./raftstore/peer ./raftstore/transport ./core/replica ./core/partition ./core/derive \
 	./core/broker/internal/produce ./core/broker/internal/fetch ./core/broker/internal/coordination ./core/kafkaapi \
-	./sdk/client/go
+	./core/kafkaapi/internal/share ./core/dispatch ./sdk/client/go
 
 # The longest packages are named first, so that they start first. deploy-test runs tests/deploy.
 ci-test: PACKAGES = ./tests/e2e ./tests/crash $(filter-out %/tests/deploy,$(shell $(GO) list ./...))

@@ -88,29 +88,27 @@ type change struct {
 	err   error
 }
 
-// change makes a change, and returns when that is written.
-func (c *Coordinator) change(name string, apply func(q *queue.Queue) (*queue.Queue, error)) error {
+// change makes a change, and returns when that is written. The linger is that of statelog.Log.SubmitWithin.
+func (c *Coordinator) change(name string, linger time.Duration, apply func(q *queue.Queue) (*queue.Queue, error)) error {
 	own := &change{name: name, apply: apply}
-	err := c.log.Submit(own)
+	err := c.log.SubmitWithin(own, linger)
 	return cmp.Or(err, own.err)
 }
 
 // update is change for a queue that must exist. now is in milliseconds since 1970.
 func (c *Coordinator) update(name string, apply func(q *queue.Queue, now int64)) error {
-	return c.updateWithin(0, name, apply)
+	return c.change(name, 0, ifExists(name, apply))
 }
 
-// updateWithin is update with the linger of statelog.Log.SubmitWithin.
-func (c *Coordinator) updateWithin(linger time.Duration, name string, apply func(q *queue.Queue, now int64)) error {
-	own := &change{name: name, apply: func(q *queue.Queue) (*queue.Queue, error) {
+// ifExists returns a change that fails for a queue that does not exist.
+func ifExists(name string, apply func(q *queue.Queue, now int64)) func(q *queue.Queue) (*queue.Queue, error) {
+	return func(q *queue.Queue) (*queue.Queue, error) {
 		if q == nil {
 			return nil, Unknown(name)
 		}
 		apply(q, time.Now().UnixMilli())
 		return q, nil
-	}}
-	err := c.log.SubmitWithin(own, linger)
-	return cmp.Or(err, own.err)
+	}
 }
 
 // Unknown is the error for a queue that does not exist.

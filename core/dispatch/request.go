@@ -151,7 +151,7 @@ func (c *Coordinator) view(name string, q *queue.Queue) View {
 
 func (c *Coordinator) put(r *Request) (*Answer, error) {
 	answer := &Answer{}
-	return answer, c.change(r.Queue, func(q *queue.Queue) (*queue.Queue, error) {
+	return answer, c.change(r.Queue, 0, func(q *queue.Queue) (*queue.Queue, error) {
 		switch {
 		case q == nil && r.Existing:
 			return nil, Unknown(r.Queue)
@@ -181,7 +181,7 @@ func (c *Coordinator) put(r *Request) (*Answer, error) {
 }
 
 func (c *Coordinator) delete(name string) error {
-	return c.change(name, func(q *queue.Queue) (*queue.Queue, error) {
+	return c.change(name, 0, func(q *queue.Queue) (*queue.Queue, error) {
 		if q == nil {
 			return nil, Unknown(name)
 		}

@@ -24,6 +24,8 @@ const (
 	topUpWait = 100 * time.Millisecond
 	// arenaBytes bounds the allocations that hold the keys and values of several records.
 	arenaBytes = 16 << 10
+	// maxSpareRecords bounds the lists that are reused, because they are outside the memory budget between selections.
+	maxSpareRecords = 4096
 	// headerBytes is the memory of a record.RecordHeader, which may take two bytes in a batch.
 	headerBytes = 48
 	// viewRetry is how long a record that the view rejected or failed on waits, unless the view changes. Each failure
@@ -78,12 +80,17 @@ var spareRecords = sync.Pool{New: func() any { return new([]selected) }}
 func (s *selection) read(ctx context.Context, topics Topics, ranges []queue.Range) error {
 	s.room = s.queue.Room()
 	rest, err := s.readOnce(ctx, topics, ranges)
-	// Batches that begin with delivered records leave a selection short. A view or skipped records make a read slow instead.
-	if err == nil && len(s.records) > 0 && !s.full() && s.added < s.room && s.passed == 0 && s.delayed == nil && s.queue.Source.View == 0 {
+	if err == nil && len(rest) > 0 && s.short() && !s.slow() {
 		s.topUp(ctx, topics, rest)
 	}
 	return err
 }
+
+// short reports whether the selection has records and room for more. Batches that begin with delivered records cause that.
+func (s *selection) short() bool { return len(s.records) > 0 && !s.full() && s.added < s.room }
+
+// slow reports whether a view or skipped records made the read take long, so that a second one would delay the consumer.
+func (s *selection) slow() bool { return s.passed > 0 || s.delayed != nil || s.queue.Source.View != 0 }
 
 // topUp reads a second time. The selection already holds records and their memory, so it waits only briefly for more.
 func (s *selection) topUp(ctx context.Context, topics Topics, ranges []queue.Range) {
@@ -208,7 +215,7 @@ func (s *selection) admit(records int64) error {
 // release gives back the memory of the records. It is idempotent.
 func (s *selection) release() {
 	s.memory.Release(s.held)
-	if s.spare != nil {
+	if s.spare != nil && cap(s.records) <= maxSpareRecords {
 		clear(s.records)
 		*s.spare = s.records[:0]
 		spareRecords.Put(s.spare)

@@ -45,11 +45,11 @@ func (c *Coordinator) updateAt(r *Request, apply func(q *queue.Queue, now int64)
 		linger = settleLinger
 	}
 	var other bool
-	err := c.updateWithin(linger, r.Queue, func(q *queue.Queue, now int64) {
+	err := c.change(r.Queue, linger, ifExists(r.Queue, func(q *queue.Queue, now int64) {
 		if other = q.Source.ID != r.Source.ID; !other {
 			apply(q, now)
 		}
-	})
+	}))
 	if err == nil && other {
 		return errcode.New(errcode.UnknownTopicOrPartition, "the topic of queue %q was deleted and created again", r.Queue)
 	}

@@ -189,11 +189,15 @@ func (svc *Queues) endangeredQueue(ctx context.Context, t *metadata.Topic) (name
 	}
 	for i := range views {
 		v := &views[i]
-		switch conflict := retentionConflict(t, v); {
-		case v.DueHeader == "" || v.TopicID != uint64(t.ID):
-		case v.Delays.Waiting > 0 && conflict != "":
-			return v.Name, conflict, nil
-		case stored.hasUnread(v):
+		if v.DueHeader == "" || v.TopicID != uint64(t.ID) {
+			continue
+		}
+		if v.Delays.Waiting > 0 {
+			if conflict := retentionConflict(t, v); conflict != "" {
+				return v.Name, conflict, nil
+			}
+		}
+		if stored.hasUnread(v) {
 			return v.Name, "its unread records may be delayed jobs that the new settings would delete; let its workers catch up", nil
 		}
 	}
