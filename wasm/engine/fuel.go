@@ -97,46 +97,51 @@ func (t *tank) used() int64 { return t.given - int64(t.left.Get()) + t.host }
 func (t *tank) pay(fuel int64) {
 	if t.host += fuel; t.host-t.paid >= meter.Slice {
 		t.paid = t.host
-		t.goOn(t.host)
+		t.goOn(t.host, t.now())
 	}
 }
 
 // more returns what the module may go on with; it panics when that is nothing. left is what it has, less than 0.
 func (t *tank) more(left int64) int64 {
+	now := t.now()
 	if t.host == t.before { // else it is not known how much of the time was the module's
-		t.pace.learn(t.slice, time.Since(t.since))
+		t.pace.learn(t.slice, now.Sub(t.since))
 	}
 	before := t.stack.memory.beside
 	if err := t.stack.take(); err != nil {
 		panic(err)
 	}
 	if t.stack.memory.beside > before { // a growing stack keeps its turn, so that runaway recursions overflow one at a time
-		t.turn = time.Now()
+		t.turn = now
 	}
 	used := t.given - left
-	t.goOn(used + t.host)
+	now = t.goOn(used+t.host, now)
 	t.given = used
-	t.give(t.limit.Limit-used-t.host, time.Now())
+	t.give(t.limit.Limit-used-t.host, now)
 	return t.slice
 }
 
-// goOn returns when a call that has used so much may go on. It ends the call, with a panic, when it may not.
-func (t *tank) goOn(used int64) {
+// now reads only the monotonic clock. Modules ask for fuel every few microseconds.
+func (t *tank) now() time.Time { return t.since.Add(time.Since(t.since)) }
+
+// goOn returns when a call that has used so much may go on, and the time then. It ends the call, with a panic, when it may not.
+func (t *tank) goOn(used int64, now time.Time) time.Time {
 	t.checkContexts()
 	switch {
 	case used >= t.limit.Limit:
 		limit := t.limit
 		panic(&limit)
-	case t.probation || used > t.longBy || time.Since(t.longAt) > 0 || t.stack.of.stackBytes() > longCallBytes:
+	case t.probation || used > t.longBy || now.After(t.longAt) || t.stack.of.stackBytes() > longCallBytes:
 		t.takeTurn()
 		t.giveWay()
-	case time.Since(t.resumed) < yieldEvery:
-		return
+	case now.Sub(t.resumed) < yieldEvery:
+		return now
 	}
 	if !t.load.hasIdleProcessor() {
 		runtime.Gosched()
 	}
-	t.resumed = time.Now()
+	t.resumed = t.now()
+	return t.resumed
 }
 
 func (t *tank) checkContexts() {
