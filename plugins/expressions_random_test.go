@@ -8,6 +8,7 @@ import (
 	"math/big"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -178,23 +179,43 @@ func TestRandomExpressions(t *testing.T) {
 
 func TestRandomComparisonsWithANumber(t *testing.T) {
 	rng := rand.New(rand.NewPCG(9, 10))
-	for range 60 {
-		limit := wholeNumber(rng, 10)
-		t.Run(limit, func(t *testing.T) {
-			g := load(t, "filter", fmt.Sprintf(`{"keep":"value.n <= %s"}`, limit))
+	orders := map[string][]int{"<": {-1}, "<=": {-1, 0}, "==": {0}, ">=": {0, 1}, ">": {1}}
+	for range 120 {
+		limit, operator := anyText(rng, "0", wholeNumber(rng, 4), wholeNumber(rng, 10), wholeNumber(rng, 20)), anyText(rng, "<", "<=", "==", ">=", ">")
+		t.Run(operator+limit, func(t *testing.T) {
+			g := load(t, "filter", fmt.Sprintf(`{"keep":"value.n %s %s"}`, operator, limit))
 			for _, other := range []string{`"1"`, "[]", "{}", "true", "null"} {
 				becomes(t, g, `{"n":`+other+`}`, "dropped")
 			}
-			for range 100 {
+			for range 50 {
 				near := []byte(limit)
 				near[rng.IntN(len(near))] = '1' + byte(rng.IntN(9))
-				n := anyText(rng, "", "", "", "-") + anyText(rng, string(near), wholeNumber(rng, 10)) + anyText(rng, "", "", "", ".0", "e1")
+				n := anyText(rng, "", "", "", "-") + anyText(rng, limit, string(near), wholeNumber(rng, 20)) + anyText(rng, "", "", "", ".0", "e1")
 				want := "kept"
-				if rational(n).Cmp(rational(limit)) > 0 {
+				if !slices.Contains(orders[operator], rational(n).Cmp(rational(limit))) {
 					want = "dropped"
 				}
 				becomes(t, g, `{"n":`+n+`}`, want)
 			}
 		})
+	}
+}
+
+func TestSeparatorsAgreeWithGo(t *testing.T) {
+	rng := rand.New(rand.NewPCG(11, 12))
+	g := load(t, "compute", `{"value":{"n":"count(value.t, value.s)","p":"splitPart(value.t, value.s, value.i)","r":"replace(value.t, value.s, '+')"}}`)
+	for range 2000 {
+		var built strings.Builder
+		for range rng.IntN(40) {
+			built.WriteString(anyText(rng, "a", "a", "b", "é", "cccccccccc"))
+		}
+		text, separator := built.String(), anyText(rng, "a", "b", "aa", "ab", "aba", "é")
+		pieces := strings.Split(text, separator)
+		index, piece := rng.IntN(len(pieces)+1), "null"
+		if index < len(pieces) {
+			piece = fmt.Sprintf("%q", pieces[index])
+		}
+		becomes(t, g, fmt.Sprintf(`{"t":%q,"s":%q,"i":%d}`, text, separator, index),
+			fmt.Sprintf(`{"n":%d,"p":%s,"r":%q}`, len(pieces)-1, piece, strings.Join(pieces, "+")))
 	}
 }

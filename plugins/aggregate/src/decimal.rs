@@ -1,7 +1,6 @@
 //! Numbers with 18 decimal places, so that sums of prices and of 64-bit integers are exact.
 
 use crate::digits;
-use std::ops::Range;
 
 const PLACES: i32 = 18;
 pub const ONE: u128 = 10u128.pow(PLACES as u32);
@@ -9,8 +8,13 @@ pub const ONE: u128 = 10u128.pow(PLACES as u32);
 const INVERSE: u64 = 0xc177_3b91_fac1_0669;
 
 /// Reads a JSON number, rounded to 18 places. `None` if it is above 1.7e20.
-#[inline(never)]
+#[inline(always)]
 pub fn parse(number: &[u8]) -> Option<i128> {
+    digits::whole(number).map(from_whole).or_else(|| parse_any(number))
+}
+
+#[inline(never)]
+fn parse_any(number: &[u8]) -> Option<i128> {
     if number.len() <= 18 && number.iter().all(u8::is_ascii_digit) {
         return Some(from_whole(digits::parse(number)));
     }
@@ -31,15 +35,6 @@ pub fn parse(number: &[u8]) -> Option<i128> {
         n = n.checked_mul(10i128.checked_pow(u32::try_from(kept - read).ok()?)?)?;
     }
     Some(if text.starts_with('-') { -n } else { n })
-}
-
-/// Like `parse` for the number at a place in a text, but faster for up to eight digits.
-#[inline(always)]
-pub fn parse_in(text: &[u8], place: Range<usize>) -> Option<i128> {
-    match digits::at(text, place.start) {
-        Some((whole, length)) if length == place.len() => Some(from_whole(whole)),
-        _ => parse(&text[place]),
-    }
 }
 
 /// Multiplies in halves, because a guest needs a call for a product of 128 bits.
@@ -81,16 +76,7 @@ fn write_any(n: i128, to: &mut Vec<u8>) {
 
 /// Writes a number that is not negative. `fraction` has its 18 places.
 pub fn write_parts(whole: u128, fraction: u64, to: &mut Vec<u8>) {
-    match u64::try_from(whole) {
-        Ok(whole) => digits::write(whole, to),
-        Err(_) => to.extend_from_slice(whole.to_string().as_bytes()),
-    }
-    if fraction != 0 {
-        let point = to.len();
-        digits::write(ONE as u64 + fraction, to); // the leading 1 keeps the zeros after it
-        to[point] = b'.';
-        trim_zeros(to);
-    }
+    digits::write_decimal(whole, fraction, ONE as u64, to);
 }
 
 /// Writes a quotient with its first 18 places.
@@ -107,20 +93,8 @@ pub fn write_quotient(dividend: u64, divisor: u32, to: &mut Vec<u8>) {
         let (second, rest) = divide(rest * digits::EIGHT);
         let tens = (first * 103) >> 10;
         to.extend_from_slice(&[b'.', b'0' + tens as u8, b'0' + (first - tens * 10) as u8]);
-        digits::write_eight(second, to);
-        digits::write_eight(divide(rest * digits::EIGHT).0, to);
-        trim_zeros(to);
-    }
-}
-
-/// The text must end with a fraction that is not zero.
-#[inline(always)]
-fn trim_zeros(to: &mut Vec<u8>) {
-    while let Some(&last) = to.last_chunk() {
-        let zeros = (u32::from_le_bytes(last) ^ 0x3030_3030).leading_zeros() as usize / 8;
-        to.truncate(to.len() - zeros);
-        if zeros < 4 {
-            return;
-        }
+        digits::write_padded(second, 8, to);
+        digits::write_padded(divide(rest * digits::EIGHT).0, 8, to);
+        digits::trim_zeros(to);
     }
 }

@@ -101,6 +101,9 @@ impl Extractor {
         }
         self.ends.fill(0);
         for found in all {
+            if value[found.start] == b'n' {
+                continue; // null counts as missing
+            }
             if found.start < self.ends[found.path] {
                 continue; // an element of the array that was found, because another path leads into it
             }
@@ -142,7 +145,7 @@ impl Parts {
         let (list, i) = match (usage, kind(text)) {
             (_, Kind::Null) => return Ok(()),
             (Use::Number(i), Kind::Number) => {
-                let number = decimal::parse_in(value, place).ok_or_else(|| unusable(path, "is above 1.7e20"))?;
+                let number = decimal::parse(text).ok_or_else(|| unusable(path, "is above 1.7e20"))?;
                 self.numbers.push((i, number));
                 return Ok(());
             }

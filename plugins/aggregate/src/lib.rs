@@ -6,7 +6,6 @@
 mod closed;
 mod config;
 mod decimal;
-mod digits;
 mod distinct;
 mod entries;
 mod fixed;
@@ -36,7 +35,7 @@ mod wire;
 use config::{Config, Windows};
 use fixed::Fixed;
 use input::Extractor;
-use json::{Identity, OnInvalid, Spelling};
+use json::{digits, Identity, OnInvalid, Spelling};
 use keys::{Mode, Series};
 use late::Late;
 use layout::Layout;

@@ -2,8 +2,7 @@
 
 use crate::setting::{Refusal, Setting};
 use expr::{Facts, Reads, Scope, MAX_BYTES, TOO_LARGE};
-use json::{elements, kind, Kind, Settings};
-use wasmill::bytes::{find, only};
+use json::{append_key_part, elements, kind, Kind, Settings};
 
 const SEPARATOR: u8 = b':';
 
@@ -51,18 +50,11 @@ impl Key {
         }
         joined.clear();
         for part in &self.parts {
-            let mut rest = part.required(facts.text(&part.expression))?;
-            if joined.len() + rest.len() > MAX_BYTES {
+            let text = part.required(facts.text(&part.expression))?;
+            if joined.len() + text.len() > MAX_BYTES {
                 return Err(part.fault(TOO_LARGE));
             }
-            loop {
-                // Without escapes, "a:b" and "c" would give the same key as "a" and "b:c".
-                let (plain, special) = rest.split_at(find(rest, 0, [only(SEPARATOR), only(b'\\')]));
-                joined.extend_from_slice(plain);
-                let [c, after @ ..] = special else { break };
-                joined.extend_from_slice(&[b'\\', *c]);
-                rest = after;
-            }
+            append_key_part(text, SEPARATOR, joined);
             joined.push(SEPARATOR);
         }
         Ok(&joined[..joined.len() - 1])

@@ -15,6 +15,8 @@ pub enum Shape {
 pub struct Member {
     /// A comma, the quoted name and a colon.
     prefix: Vec<u8>,
+    /// The start of `prefix`, padded. A copy of a fixed size takes no call.
+    padded: [u8; 16],
     setting: Setting,
 }
 
@@ -77,7 +79,7 @@ impl Shape {
             Shape::Object(members) if members.is_empty() => to.extend_from_slice(b"{}"),
             Shape::Object(members) => {
                 for member in members {
-                    to.extend_from_slice(&member.prefix);
+                    member.write_prefix(to);
                     member.write(facts, limit, to)?;
                 }
                 to[0] = b'{'; // the first comma
@@ -94,7 +96,17 @@ impl Member {
         let mut prefix = vec![b','];
         quote(name.as_bytes(), &mut prefix);
         prefix.push(b':');
-        Member { prefix, setting }
+        Member { padded: std::array::from_fn(|i| prefix.get(i).copied().unwrap_or(0)), prefix, setting }
+    }
+
+    #[inline(always)]
+    fn write_prefix(&self, to: &mut Vec<u8>) {
+        if self.prefix.len() > self.padded.len() {
+            return to.extend_from_slice(&self.prefix);
+        }
+        let end = to.len() + self.prefix.len();
+        to.extend_from_slice(&self.padded);
+        to.truncate(end);
     }
 
     #[inline(always)]

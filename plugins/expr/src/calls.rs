@@ -3,8 +3,8 @@
 use crate::decimal::Rounding;
 use crate::functions::{Clock, Function, Math, Text};
 use crate::pattern::Pattern;
-use crate::term::Term;
-use crate::{time, Literal};
+use crate::term::{Case, Term};
+use crate::{time, Expr, Literal};
 use std::cmp::Ordering;
 
 const ANY: usize = usize::MAX;
@@ -13,7 +13,7 @@ const ANY: usize = usize::MAX;
 #[inline(never)]
 pub fn call(name: &str, args: Vec<Term>) -> Result<Term, String> {
     let (least, most, function) = match name {
-        "if" => (2, ANY, conditional(&args)),
+        "if" => return conditional(args),
         "coalesce" => (2, ANY, Ok(Function::Coalesce)),
         "string" => (1, 1, Ok(Function::String)),
         "json" => (1, 1, Ok(Function::Json)),
@@ -67,11 +67,29 @@ pub fn is_numeric(term: &Term) -> bool {
     }
 }
 
-fn conditional(args: &[Term]) -> Result<Function, String> {
-    match args.chunks_exact(2).position(|case| !matches!(case[0], Term::Condition(_))) {
-        Some(case) => Err(format!("needs a condition as argument {}, such as value.paid == true", 2 * case + 1)),
-        None => Ok(Function::If),
+#[inline(never)]
+fn conditional(args: Vec<Term>) -> Result<Term, String> {
+    if args.len() < 2 {
+        return Err("takes at least 2 arguments".into());
     }
+    let (mut args, mut cases) = (args.into_iter(), Vec::new());
+    while let Some(first) = args.next() {
+        let (conditions, result) = match (first, args.next()) {
+            (otherwise, None) => (Vec::new(), otherwise),
+            (Term::Condition(condition), Some(result)) => match *condition {
+                Expr::All(list) => (list, result),
+                one => (vec![one], result),
+            },
+            _ => {
+                return Err(format!(
+                    "needs a condition as argument {}, such as value.paid == true",
+                    2 * cases.len() + 1
+                ))
+            }
+        };
+        cases.push(Case { conditions, result });
+    }
+    Ok(Term::If(cases))
 }
 
 fn quoted<'a>(arg: Option<&'a Term>, what: &str) -> Result<&'a [u8], String> {

@@ -7,7 +7,9 @@ use crate::parser::Parser;
 use crate::pattern::Pattern;
 use crate::term::{Comparison, Relation, Term};
 use crate::{calls, time, Expr, Literal, Subject, Test};
+use json::digits;
 use std::cmp::Ordering::{self, Equal, Greater, Less};
+use std::ops::Range;
 
 /// The operators that are followed by an expression.
 const BINARY: [&str; 9] = ["==", "!=", "<", "<=", ">", ">=", "contains", "startsWith", "endsWith"];
@@ -166,5 +168,21 @@ fn plain_test(subject: Subject, test: Test, negated: bool) -> Expr {
         let missing = Expr::Not(Box::new(Expr::Test(subject.clone(), Test::Exists)));
         return Expr::Any(vec![missing, Expr::Test(subject, test)]);
     }
-    Expr::Test(subject, test)
+    match (&subject, whole_numbers(&test)) {
+        (Subject::Field(_), Some(range)) => Expr::Test(subject, Test::Whole(range, test.into())),
+        _ => Expr::Test(subject, test),
+    }
+}
+
+/// If a test compares with one whole number, returns the whole numbers that pass it.
+fn whole_numbers(test: &Test) -> Option<Range<u64>> {
+    let (wanted, literal) = match test {
+        Test::Compare(wanted, literal) => (*wanted, literal),
+        Test::In(list) if list.len() == 1 => (&[Equal][..], &list[0]),
+        _ => return None,
+    };
+    let Literal::Number(number) = literal else { return None };
+    let (n, equal) = (digits::whole(number)?, u64::from(wanted.contains(&Equal)));
+    let start = if wanted.contains(&Less) { 0 } else { n + 1 - equal };
+    Some(start..if wanted.contains(&Greater) { u64::MAX } else { n + equal })
 }

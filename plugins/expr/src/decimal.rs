@@ -1,6 +1,7 @@
 //! Decimal numbers with 20 digits before the point and 18 after it. A result with more places is rounded half away from
 //! zero. Most numbers fit in 64 bits, which a guest computes much faster than 128.
 
+use json::digits;
 use std::cmp::Ordering;
 
 pub const PLACES: u32 = 18;
@@ -51,6 +52,9 @@ impl Decimal {
     /// Reads a JSON number of at most 18 digits without an exponent. The result is exact.
     #[inline(always)]
     pub fn parse_short(number: &[u8]) -> Option<Self> {
+        if let Some(whole) = digits::whole(number) {
+            return Some((whole as i64).into());
+        }
         let unsigned = number.strip_prefix(b"-").unwrap_or(number);
         if unsigned.len() > 18 {
             return None;
@@ -101,25 +105,16 @@ impl Decimal {
     /// Appends the number without trailing zeros in its fraction.
     #[inline(never)]
     pub fn write(self, to: &mut Vec<u8>) {
-        let (mut text, mut start, mut end) = ([0; 42], 42, 42);
-        let (mut n, mut written) = (self.magnitude(), 0);
-        while n != 0 || written <= self.scale {
-            let rest = u64::try_from(n).map_or_else(|_| n / 10, |small| (small / 10).into());
-            let digit = (n as u8).wrapping_sub((rest as u8).wrapping_mul(10));
-            if written == self.scale && start < end {
-                start -= 1;
-                text[start] = b'.';
-            }
-            let trailing = digit == 0 && written < self.scale && start == end;
-            start -= 1;
-            text[start] = b'0' + digit;
-            end -= usize::from(trailing);
-            (n, written) = (rest, written + 1);
-        }
         if self.is_negative() {
             to.push(b'-');
         }
-        to.extend_from_slice(&text[start..end]);
+        let (n, unit) = (self.magnitude(), power(self.scale) as u64);
+        let whole = match u64::try_from(n) {
+            _ if unit == 1 => n,
+            Ok(small) => (small / unit).into(),
+            Err(_) => n / u128::from(unit),
+        };
+        digits::write_decimal(whole, (n as u64).wrapping_sub((whole as u64).wrapping_mul(unit)), unit, to);
     }
 
     fn magnitude(self) -> u128 {

@@ -1,8 +1,9 @@
 //! Finds out whether a condition holds for a record.
 
 use crate::scope::Facts;
+use crate::term::{Case, Term};
 use crate::{Expr, Literal, Subject, Test};
-use json::{compare_numbers, elements, is_number, kind, text, Kind};
+use json::{compare_numbers, digits, elements, is_number, kind, text, Kind};
 use std::cmp::Ordering;
 use wasmill::bytes;
 
@@ -24,6 +25,12 @@ impl<'a> Facts<'a> {
             _ => self.evaluate(e),
         };
         holds != negated
+    }
+
+    /// Returns the result for the first condition that holds.
+    #[inline(never)]
+    pub(crate) fn choose(&self, cases: &'a [Case]) -> Option<&'a Term> {
+        cases.iter().find(|case| case.conditions.iter().all(|e| self.hold(e))).map(|case| &case.result)
     }
 
     #[inline(never)]
@@ -71,35 +78,20 @@ fn part_passes(part: Option<&[u8]>, test: &Test) -> bool {
 #[inline(always)]
 fn passes(seen: Seen, test: &Test) -> bool {
     match (test, seen) {
+        (Test::Whole(range, exact), Seen::Json(v)) => {
+            digits::whole(v).map_or_else(|| json_passes(v, exact), |n| range.contains(&n))
+        }
         (Test::In(list), _) if list.len() == 1 => equal(seen, &list[0]),
         (Test::StartsWith(start), Seen::Text(t)) => bytes::starts_with(t, start),
-        (Test::Compare(wanted, Literal::Number(n)), Seen::Json(v)) => is_in_order(v, wanted, n),
+        (_, Seen::Json(v)) => json_passes(v, test),
         _ => passes_any_test(seen, test),
     }
 }
 
-/// Compares a JSON value with a number.
+/// Its arguments stay in registers. The caller of `passes_any_test` stores a `Seen`, even if the call is not needed.
 #[inline(never)]
-fn is_in_order(json: &[u8], wanted: &[Ordering], number: &[u8]) -> bool {
-    let order = match (short_digits(json), short_digits(number)) {
-        (Some(a), Some(b)) => json.len().cmp(&number.len()).then(a.cmp(&b)),
-        _ if kind(json) == Kind::Number => compare_numbers(json, number),
-        _ => return false,
-    };
-    wanted[0] == order || wanted[wanted.len() - 1] == order
-}
-
-/// If a JSON value is a positive number of at most eight digits, returns a key that orders those of the same length.
-#[inline(always)]
-fn short_digits(json: &[u8]) -> Option<u64> {
-    let key = match (json.first_chunk(), json.last_chunk(), json.len()) {
-        (Some(&first), Some(&last), ..=8) => {
-            u64::from(u32::from_be_bytes(first)) << 32 | u64::from(u32::from_be_bytes(last))
-        }
-        (.., n @ 1..=3) => u64::from(u32::from_be_bytes([json[0], json[n / 2], json[n - 1], b'0'])) << 32 | 0x3030_3030,
-        _ => return None,
-    };
-    (key & 0xf0f0_f0f0_f0f0_f0f0 == 0x3030_3030_3030_3030 && key >> 56 != b'0'.into()).then_some(key)
+fn json_passes(json: &[u8], test: &Test) -> bool {
+    passes_any_test(Seen::Json(json), test)
 }
 
 #[inline(never)]
@@ -108,6 +100,7 @@ fn passes_any_test(seen: Seen, test: &Test) -> bool {
         Test::Exists => true,
         Test::In(list) => list.iter().any(|l| equal(seen, l)),
         Test::Compare(wanted, literal) => compare(seen, literal).is_some_and(|o| wanted.contains(&o)),
+        Test::Whole(_, exact) => passes_any_test(seen, exact),
         Test::Contains(literal) => contains(seen, literal),
         Test::StartsWith(start) => with_text(seen, |t| bytes::starts_with(t, start)),
         Test::EndsWith(end) => with_text(seen, |t| t.ends_with(end)),

@@ -9,9 +9,9 @@ use crate::time::{self, Date, DAY};
 use crate::value::{Value, OUT_OF_RANGE};
 use json::{elements, is_number};
 use std::cmp::Ordering;
+use std::ops::ControlFlow;
 
 pub enum Function {
-    If,
     Coalesce,
     String,
     Json,
@@ -69,13 +69,6 @@ impl<'a> Facts<'a> {
     #[inline(never)]
     pub(crate) fn call(&self, function: &'a Function, args: &'a [Term]) -> Option<Value<'a>> {
         match function {
-            Function::If => {
-                let chosen = args.chunks(2).find(|case| match case {
-                    [Term::Condition(condition), _] => self.evaluate(condition),
-                    _ => true,
-                });
-                self.any_of(chosen?.last()?)
-            }
             Function::Coalesce => args.iter().find_map(|term| self.any_of(term)),
             Function::String => match self.any_of(&args[0])? {
                 Value::Json(json @ [b'{' | b'[', ..]) => Some(Value::Text(json)),
@@ -85,7 +78,7 @@ impl<'a> Facts<'a> {
             Function::Length => Value::integer(self.length(&self.any_of(&args[0])?)? as i64),
             Function::Math(function) => self.math(*function, args).map(Value::Number),
             Function::Text(function) => self.edit(*function, args).map(Value::Text),
-            Function::Count => Value::integer(self.count(self.text_of(&args[0])?, self.separator(&args[1])?)),
+            Function::Count => Value::integer(text::count(self.text_of(&args[0])?, self.separator(&args[1])?)),
             Function::Clock(function) => Value::integer(clock(*function, self.time_of(&args[0])?)),
             Function::ParseTime(None) => Value::integer(self.time_of(&args[0])?),
             Function::ParseTime(Some(format)) => match time::parse(self.text_of(&args[0])?, format) {
@@ -172,11 +165,6 @@ impl<'a> Facts<'a> {
     }
 
     #[inline(never)]
-    fn count(&self, text: &[u8], part: &[u8]) -> i64 {
-        text::split(text, part).count() as i64 - 1
-    }
-
-    #[inline(never)]
     fn edit(&self, function: Text, args: &'a [Term]) -> Option<&'a [u8]> {
         let (scratch, text) = (self.scratch, self.text_of(&args[0])?);
         match function {
@@ -200,13 +188,15 @@ impl<'a> Facts<'a> {
                 let Some(length) = args.get(2) else { return Some(rest) };
                 Some(&rest[..text::skip(rest, self.index(length)?)])
             }
-            Text::SplitPart => text::split(text, self.separator(&args[1])?).nth(self.index(&args[2])?),
+            Text::SplitPart => text::piece(text, self.separator(&args[1])?, self.index(&args[2])?),
             Text::Replace => {
-                let (mut pieces, new) = (text::split(text, self.separator(&args[1])?), self.text_of(&args[2])?);
-                scratch.build(|| {
-                    scratch.append(pieces.next()?)?;
-                    pieces.try_for_each(|piece| scratch.append(new).and_then(|()| scratch.append(piece)))
-                })
+                let (old, new, mut before) = (self.separator(&args[1])?, self.text_of(&args[2])?, &[][..]);
+                let append = |piece| {
+                    let appended =
+                        scratch.append(std::mem::replace(&mut before, new)).and_then(|()| scratch.append(piece));
+                    appended.map_or(ControlFlow::Break(()), ControlFlow::Continue)
+                };
+                scratch.build(|| text::split(text, old, append).continue_value())
             }
         }
     }

@@ -24,6 +24,7 @@ pub use tombstone::Truth;
 use json::Found;
 use pattern::Pattern;
 use std::cmp::Ordering;
+use std::ops::Range;
 use term::Comparison;
 use wasmill::Record;
 
@@ -53,6 +54,8 @@ enum Test {
     In(Vec<Literal>),
     /// Which outcomes of a comparison pass.
     Compare(&'static [Ordering], Literal),
+    /// A faster form of the inner test, which a JSON number of up to 16 digits passes if it is in the range.
+    Whole(Range<u64>, Box<Test>),
     Contains(Literal),
     StartsWith(Vec<u8>),
     EndsWith(Vec<u8>),

@@ -18,6 +18,13 @@ pub enum Term {
     /// The operations apply from left to right, so a long sum does not nest.
     Arithmetic(Box<Term>, Vec<(Operator, Term)>),
     Call(Box<Function>, Vec<Term>),
+    If(Vec<Case>),
+}
+
+/// A result of `if`, and the conditions that must all hold for it.
+pub struct Case {
+    pub conditions: Vec<Expr>,
+    pub result: Term,
 }
 
 #[derive(Clone, Copy)]
@@ -97,6 +104,7 @@ impl<'a> Facts<'a> {
             Term::Condition(e) => Some(Value::Bool(self.evaluate(e))),
             Term::Arithmetic(first, steps) => self.calculate(first, steps).map(Value::Number),
             Term::Call(function, arguments) => self.call(function, arguments),
+            Term::If(cases) => self.any_of(self.choose(cases)?),
         }
     }
 

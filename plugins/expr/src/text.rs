@@ -1,6 +1,7 @@
 //! Operations on text. Positions count characters of UTF-8.
 
-use wasmill::bytes::{find, only, starts_with};
+use std::ops::ControlFlow;
+use wasmill::bytes::{find, only, positions, starts_with};
 
 /// Where a part, which is not empty, first occurs from an index on.
 #[inline(always)]
@@ -17,15 +18,42 @@ pub fn position(text: &[u8], mut from: usize, part: &[u8]) -> Option<usize> {
     }
 }
 
-/// The pieces between the occurrences of a separator, which is not empty.
-pub fn split<'a>(text: &'a [u8], separator: &'a [u8]) -> impl Iterator<Item = &'a [u8]> {
-    let mut next = Some(0);
-    std::iter::from_fn(move || {
-        let start = next?;
-        let end = position(text, start, separator);
-        next = end.map(|end| end + separator.len());
-        Some(&text[start..end.unwrap_or(text.len())])
-    })
+/// Visits the pieces between the occurrences of a separator, which is not empty, until `visit` breaks.
+#[inline(always)]
+pub fn split<'a, T>(
+    text: &'a [u8],
+    separator: &[u8],
+    mut visit: impl FnMut(&'a [u8]) -> ControlFlow<T>,
+) -> ControlFlow<T> {
+    let mut start = 0;
+    for at in positions(text, [only(separator[0])]) {
+        if separator.len() == 1 || at >= start && starts_with(&text[at..], separator) {
+            visit(&text[start..at])?;
+            start = at + separator.len();
+        }
+    }
+    visit(&text[start..])
+}
+
+/// The piece of `split` with an index.
+#[inline(never)]
+pub fn piece<'a>(text: &'a [u8], separator: &[u8], mut index: usize) -> Option<&'a [u8]> {
+    let found = split(text, separator, |piece| {
+        index = index.checked_sub(1).map_or(ControlFlow::Break(piece), ControlFlow::Continue)?;
+        ControlFlow::Continue(())
+    });
+    found.break_value()
+}
+
+/// The number of occurrences of a part, which is not empty. They do not overlap.
+#[inline(never)]
+pub fn count(text: &[u8], part: &[u8]) -> i64 {
+    let mut pieces = 0;
+    let _ = split::<()>(text, part, |_| {
+        pieces += 1;
+        ControlFlow::Continue(())
+    });
+    pieces - 1
 }
 
 #[inline(never)]

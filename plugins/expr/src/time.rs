@@ -1,5 +1,7 @@
 //! Reads and writes times, which are milliseconds since 1970 in UTC.
 
+use json::digits;
+
 pub const DAY: i64 = 86_400_000;
 
 /// The years 1 to 9999.
@@ -86,9 +88,7 @@ pub fn write(time: i64, format: &[u8], to: &mut Vec<u8>) {
                 continue;
             }
         };
-        for unit in &[1000, 100, 10, 1][4 - width..] {
-            to.push(b'0' + (n / unit % 10) as u8);
-        }
+        digits::write_padded(n.into(), width, to);
     }
 }
 

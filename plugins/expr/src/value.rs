@@ -2,13 +2,17 @@
 
 use crate::decimal::Decimal;
 use crate::scope::{Expression, Facts};
+use crate::term::Term;
 use crate::{text, time};
 use json::{compare_numbers, is_number, plain_value, quote, respelled, unquote};
 use std::cmp::Ordering;
-use wasmill::bytes::{equal, find, only};
+use wasmill::bytes::{equal, find, only, Class};
 
 pub const OUT_OF_RANGE: &str = "a number has more than 20 digits before its point";
 pub const NOT_A_TIME: &str = "a time is neither Unix milliseconds nor RFC 3339 text in the years 1 to 9999";
+
+/// The bytes of a text that need an escape in JSON, or a check that they are UTF-8.
+const NOT_PLAIN: Class<4> = [(0, 0x1f), only(b'"'), only(b'\\'), (0x80, 0xff)];
 
 #[derive(Clone, Copy)]
 pub(crate) enum Value<'a> {
@@ -138,22 +142,28 @@ impl<'a> Facts<'a> {
     /// Appends the result of an expression as JSON, and reports whether it is not null.
     #[inline(always)]
     pub fn write(&self, e: &'a Expression, to: &mut Vec<u8>) -> Result<bool, &'static str> {
-        let value = self.value_of(&e.term);
+        let term = if let Term::If(cases) = &e.term { self.choose(cases) } else { Some(&e.term) };
+        let value = term.and_then(|term| self.value_of(term));
         match &value {
+            None => to.extend_from_slice(b"null"),
             Some(Value::Json(json)) => to.extend_from_slice(json),
-            _ => self.write_computed(&value, to),
+            Some(value) => self.write_computed(value, to),
         }
         self.checked(value.is_some())
     }
 
     #[inline(never)]
-    fn write_computed(&self, value: &Option<Value<'a>>, to: &mut Vec<u8>) {
+    fn write_computed(&self, value: &Value<'a>, to: &mut Vec<u8>) {
         match *value {
-            None => to.extend_from_slice(b"null"),
-            Some(Value::Bool(b)) => to.extend_from_slice(if b { b"true" } else { b"false" }),
-            Some(Value::Number(n)) => n.write(to),
-            Some(Value::Json(json)) => to.extend_from_slice(json),
-            Some(Value::Text(text) | Value::Bytes(text)) => {
+            Value::Bool(b) => to.extend_from_slice(if b { b"true" } else { b"false" }),
+            Value::Number(n) => n.write(to),
+            Value::Json(json) => to.extend_from_slice(json),
+            Value::Text(text) | Value::Bytes(text) if find(text, 0, NOT_PLAIN) == text.len() => {
+                to.push(b'"');
+                to.extend_from_slice(text);
+                to.push(b'"');
+            }
+            Value::Text(text) | Value::Bytes(text) => {
                 if text::is_ascii(text) || self.to_unicode(text).is_some() {
                     quote(text, to);
                 }

@@ -1,5 +1,6 @@
 //! Gives equal numbers one spelling. The broker's `jsondoc.AppendNumber` must agree; both pass testdata/numbers.json.
 
+use crate::digits;
 use std::borrow::Cow;
 use wasmill::json::text;
 
@@ -31,6 +32,9 @@ pub fn plain_text(value: &[u8]) -> Spelled<'_> {
 /// and for any other text.
 #[inline(always)]
 pub fn respelled(text: &[u8]) -> Option<Vec<u8>> {
+    if digits::whole(text).is_some() {
+        return None;
+    }
     match text.iter().position(|c| !c.is_ascii_digit()).map(|at| (at, text[at])) {
         Some((0, b'-') | (1.., b'.' | b'e' | b'E')) => plain_form(text),
         None if text.len() > MAX_ZEROS as usize => plain_form(text),

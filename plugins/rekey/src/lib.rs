@@ -1,6 +1,8 @@
 //! Sets the key of a record from fields of its JSON value.
 
-use json::{kind, plain_text, text, Connect, Field, Fields, Found, Invalid, Kind, OnInvalid, Settings};
+use json::{
+    append_key_part, kind, plain_text, text, Connect, Field, Fields, Found, Invalid, Kind, OnInvalid, Settings,
+};
 use wasmill::{Emission, Output, Part, Record, Transform};
 
 const CODE_NOT_A_SCALAR: u16 = 2;
@@ -89,12 +91,10 @@ impl Rekey {
             if index > 0 {
                 self.key.push(self.separator);
             }
-            for &c in part.iter() {
-                // Otherwise "a:b" and "c" would give the same key as "a" and "b:c".
-                if self.paths.len() > 1 && (c == self.separator || c == b'\\') {
-                    self.key.push(b'\\');
-                }
-                self.key.push(c);
+            if self.paths.len() > 1 {
+                append_key_part(&part, self.separator, &mut self.key);
+            } else {
+                self.key.extend_from_slice(&part);
             }
         }
         Ok(())

@@ -38,6 +38,38 @@ pub fn find<const N: usize>(text: &[u8], from: usize, class: Class<N>) -> usize 
     text.len()
 }
 
+/// The indexes of all bytes that are in the class. It is faster than repeated calls of `find` if they are close together.
+#[inline(always)]
+pub fn positions<const N: usize>(text: &[u8], class: Class<N>) -> impl Iterator<Item = usize> + '_ {
+    Positions { text, class, read: 0, bits: 0 }
+}
+
+struct Positions<'a, const N: usize> {
+    text: &'a [u8],
+    class: Class<N>,
+    read: usize,
+    /// The matches that remain in the sixteen bytes before `read`.
+    bits: u32,
+}
+
+impl<const N: usize> Iterator for Positions<'_, N> {
+    type Item = usize;
+
+    #[inline(always)]
+    fn next(&mut self) -> Option<usize> {
+        while self.bits == 0 {
+            if self.read >= self.text.len() {
+                return None;
+            }
+            self.bits = matches(self.text, self.read, self.class);
+            self.read += 16;
+        }
+        let at = self.read - 16 + self.bits.trailing_zeros() as usize;
+        self.bits &= self.bits - 1;
+        Some(at)
+    }
+}
+
 /// A bit for each of the up to sixteen bytes from i on that is in the class, the first byte's lowest. i is at most the length of
 /// the text.
 #[inline(always)]
@@ -129,6 +161,8 @@ mod tests {
                 text[at] = 0; // as the padding is
                 assert!(!equal(&text, &plain), "{at} of {len}");
                 assert_eq!(contains(&text, b"x\0x"), at > 0 && at < len - 1, "{at} of {len}");
+                assert!(positions(&text, [(0, 9)]).eq([at]), "{at} of {len}");
+                assert!(positions(&text, [only(b'x')]).eq((0..len).filter(|&i| i != at)), "{at} of {len}");
                 for from in 0..=len + 1 {
                     assert_eq!(find(&text, from, [(0, 9)]), if from <= at { at } else { len }, "{at} of {len} from {from}");
                 }
