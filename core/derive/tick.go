@@ -22,6 +22,9 @@ const (
 	watchEvery = 200 * time.Millisecond
 	// tickEvery is how often held stream time advances if no timer is due, so that expired values can be removed.
 	tickEvery = 10 * time.Second
+	// watchGrowth is the growth of the state after which a check is due at once. The state on a backlog would otherwise be
+	// proportional to the speed of the machine.
+	watchGrowth = 4 * stretchBytes
 )
 
 // ticker is what a task remembers between its ticks.
@@ -33,6 +36,7 @@ type ticker struct {
 
 	unread     int64     // the source offset after the last tick
 	checked    time.Time // when the watermark was last requested
+	leastState int64     // the smallest size of the state since then
 	advanced   time.Time // when the last tick was written, or the task was created
 	applied    time.Time // up to when ticks have applied the idle time
 	wake       time.Time // when the next check is due; zero if only a record can change its result
@@ -97,12 +101,7 @@ func (t *task) tick(ctx context.Context) error {
 	if err := t.table.Err(); err != nil || t.ManualTime || !timers && !t.plan.Held || t.next.Load() < k.unread {
 		return err
 	}
-	if k.wake = k.checked.Add(watchEvery); !timers {
-		k.wake = k.checked.Add(tickEvery)
-	} else if overdue {
-		k.wake = k.checked
-	}
-	if time.Now().Before(k.wake) {
+	if !k.isDue(timers, overdue, t.table.Usage().Bytes) {
 		return nil
 	}
 	var tick streamtime.Tick
@@ -123,6 +122,21 @@ func (t *task) tick(ctx context.Context) error {
 		}
 	}
 	return t.appendTick(ctx, tick, now)
+}
+
+// isDue reports whether the watermark must be requested now, and otherwise sets wake.
+func (k *ticker) isDue(timers, overdue bool, stateBytes int64) bool {
+	k.leastState, k.wake = min(k.leastState, stateBytes), k.checked.Add(tickEvery)
+	if timers {
+		k.wake = k.checked.Add(watchEvery)
+	}
+	if timers && stateBytes-k.leastState >= watchGrowth {
+		k.tracker.Expire()
+	} else if !overdue && time.Now().Before(k.wake) {
+		return false
+	}
+	k.leastState = stateBytes
+	return true
 }
 
 // newTick returns a tick for a source offset that only fires the timers that are due.

@@ -155,6 +155,20 @@ func TestJoinStateIsBoundedOnABacklog(t *testing.T) {
 	}
 }
 
+// To a broker that is fast enough, the periodic checks of the watermark come too late.
+func TestStateOnABacklogIsBoundedAtAnySpeed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds brokers; make test-full runs it")
+	}
+	const file = "core/derive/tick.go"
+	rare := harness.Change{File: file, Old: "watchEvery = 200 * time.Millisecond", New: "watchEvery = time.Hour"}
+	if d := runBacklog(t, harness.Variant(t, rare), backlogs[unequalInputs]); d.Paused {
+		t.Error(d.PauseReason)
+	}
+	broken := harness.CombinedVariant(t, rare, harness.Change{File: file, Old: "watchGrowth = 4 * stretchBytes", New: "watchGrowth = 1 << 40"})
+	wantText(t, runBacklog(t, broken, backlogs[unequalInputs]).PauseReason, "--max-state-bytes")
+}
+
 func TestJoinWithoutAlignmentIsCaught(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds a broker; make test-full runs it")

@@ -92,6 +92,7 @@ type tracked struct {
 	watermark    Watermark
 	inputs       []Input
 	began, ended time.Time // of the last request
+	expired      bool      // the next request must not reuse the last one
 	visiting     bool      // routes can form cycles
 	barriers     map[int32]*barrier
 }
@@ -119,6 +120,15 @@ func (t *Tracker) Watermark(ctx context.Context, in Inflow, declared ...uint64) 
 		}
 	}
 	return w, asOf
+}
+
+// Expire makes the next watermark use new reports.
+func (t *Tracker) Expire() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, u := range t.upstreams {
+		u.expired = true
+	}
 }
 
 // Source describes the writers of a source partition. Their watermark has no bound if they are idle.
@@ -197,8 +207,8 @@ func (t *Tracker) trackLocked(ctx context.Context, of Upstream, maxAge time.Dura
 		u = &tracked{barriers: map[int32]*barrier{}}
 		t.upstreams[of.ID] = u
 	}
-	if !u.visiting && time.Since(u.ended) >= maxAge {
-		u.visiting, u.began, u.inputs = true, time.Now(), u.inputs[:0]
+	if !u.visiting && (u.expired || time.Since(u.ended) >= maxAge) {
+		u.visiting, u.expired, u.began, u.inputs = true, false, time.Now(), u.inputs[:0]
 		u.watermark = t.sampleLocked(ctx, of, u)
 		u.visiting, u.ended = false, time.Now()
 	}
