@@ -36,6 +36,13 @@ type tombstoneCodec interface {
 	DecodeTombstoneKey(dst, key []byte) (_ []byte, decoded bool, err error)
 }
 
+// indexingCodec is a Codec that can use what the codec of an earlier stage has learned about a value: its index. known is nil, or
+// the index of the value or original. The returned index is nil, or that of the value or result; it is valid until the next call.
+type indexingCodec interface {
+	DecodeIndexed(dst, value []byte, known []int32) (_ []byte, index []int32, _ error)
+	EncodeIndexed(made, original []byte, known []int32) (_ []byte, index []int32, _ error)
+}
+
 // convertingCodec is a Codec whose output has another format than its input. It also encodes the values that the module
 // keeps, and those of timers, for which original is nil.
 type convertingCodec interface{ Converts() }
@@ -54,12 +61,16 @@ type decoding struct {
 	keyed   []bool          // for each record, whether its key is decoded; empty unless the codec converts keys
 	values  []byte
 
-	converts bool         // codec is a convertingCodec
-	actions  []abi.Action // see convertKept
+	indexer  indexingCodec // nil unless codec is one, and the stage is stateless
+	converts bool          // codec is a convertingCodec
+	actions  []abi.Action  // see convertKept
 }
 
-func (d *decoding) open(codec Codec) {
+func (d *decoding) open(codec Codec, stateful bool) {
 	_, d.converts = codec.(convertingCodec)
+	if !stateful {
+		d.indexer, _ = codec.(indexingCodec)
+	}
 	d.codec = codec
 }
 
@@ -75,7 +86,7 @@ func (d *decoding) close() {
 	d.codec.Close()
 	clear(d.records[:cap(d.records)])
 	clear(d.actions[:cap(d.actions)])
-	if d.codec, d.converts = nil, false; cap(d.values) > 4*maxCallBytes {
+	if d.codec, d.indexer, d.converts = nil, nil, false; cap(d.values) > 4*maxCallBytes {
 		d.values = nil
 	}
 }
@@ -83,6 +94,9 @@ func (d *decoding) close() {
 // decodedCalls is calls for a stage with a Codec. Only the values of one call are decoded at a time.
 func (r *run) decodedCalls() error {
 	d := &r.out.decoding
+	if d.indexer != nil {
+		r.out.narrowing.begin(&r.from)
+	}
 	for a := 0; a < len(r.from.records) && r.aborted == nil; {
 		fault := r.noteAbort(r.decodeFrom(a, maxCallBytes))
 		if r.aborted != nil {
@@ -108,34 +122,53 @@ func (r *run) decodeFrom(a, maxBytes int) error {
 	keys := r.keyCodec()
 	d.keyed = d.keyed[:0]
 	size := 0
-	for _, rec := range r.from.records[a:] {
-		start := len(d.values)
-		if rec.Value != nil {
-			values, err := d.codec.Decode(d.values, rec.Value)
-			if err != nil {
-				return err
-			}
-			d.values, rec.Value = values, values[start:len(values):len(values)]
-		} else if tombstones, ok := d.codec.(tombstoneCodec); ok {
-			values, decoded, err := tombstones.DecodeTombstoneKey(d.values, rec.Key)
-			if err != nil {
-				return err
-			} else if decoded {
-				d.values, rec.Key = values, values[start:len(values):len(values)]
-			}
+	for i := a; i < len(r.from.records); i++ {
+		d.records = append(d.records, r.from.records[i]) // converting it in place saves a copy
+		rec := &d.records[i-a]
+		err := d.decodeValue(&r.out.narrowing, i, rec)
+		if err == nil && keys != nil {
+			err = d.decodeKey(keys, rec)
 		}
-		if keys != nil {
-			if err := d.decodeKey(keys, &rec); err != nil {
-				return err
-			}
+		size += abi.DescriptorSize + abi.RecordSize(rec, r.current.mask|abi.FieldValue)
+		if err != nil || i > a && size > maxBytes {
+			d.records = d.records[:i-a]
+			return err
 		}
-		size += abi.DescriptorSize + abi.RecordSize(&rec, r.current.mask|abi.FieldValue)
-		if len(d.records) > 0 && size > maxBytes {
-			break
-		}
-		d.records = append(d.records, rec)
 	}
 	return nil
+}
+
+// decodeValue converts the value of the stage's record i, or the key of a tombstone.
+func (d *decoding) decodeValue(n *narrowing, i int, rec *record.Record) (err error) {
+	start, values := len(d.values), d.values
+	switch {
+	case rec.Value == nil:
+		return d.decodeTombstone(rec)
+	case d.indexer == nil:
+		values, err = d.codec.Decode(values, rec.Value)
+	default:
+		var index []int32
+		if values, index, err = d.indexer.DecodeIndexed(values, rec.Value, n.indexOf(i, rec.Value)); err == nil {
+			n.keepIndex(i, rec.Value, index)
+		}
+	}
+	if err == nil {
+		d.values, rec.Value = values, values[start:len(values):len(values)]
+	}
+	return err
+}
+
+func (d *decoding) decodeTombstone(rec *record.Record) error {
+	tombstones, ok := d.codec.(tombstoneCodec)
+	if !ok {
+		return nil
+	}
+	start := len(d.values)
+	values, decoded, err := tombstones.DecodeTombstoneKey(d.values, rec.Key)
+	if err == nil && decoded {
+		d.values, rec.Key = values, values[start:len(values):len(values)]
+	}
+	return err
 }
 
 // keyCodec returns nil if the current stage gets keys as they are.
@@ -237,11 +270,24 @@ func (r *run) encode(i int, made *record.Record, routed bool) error {
 			return nil
 		}
 	}
-	value, err := d.codec.Encode(made.Value, original)
+	return r.encodeValue(i, made, original)
+}
+
+func (r *run) encodeValue(i int, made *record.Record, original []byte) (err error) {
+	d, n := &r.out.decoding, &r.out.narrowing
+	var value []byte
+	var index []int32
+	if d.indexer == nil {
+		value, err = d.codec.Encode(made.Value, original)
+	} else {
+		value, index, err = d.indexer.EncodeIndexed(made.Value, original, n.indexOf(i, original))
+	}
 	if err != nil {
 		return r.noteAbort(fmt.Errorf("output: %w", err))
 	}
-	made.Value, err = r.keepEncoded(value)
+	if made.Value, err = r.keepEncoded(value); err == nil && !r.last {
+		n.keepIndex(i, made.Value, index)
+	}
 	return err
 }
 

@@ -87,7 +87,7 @@ func (r *run) leave(i int, rec *record.Record, intact bool) {
 	if r.state != nil {
 		r.to.timed = append(r.to.timed, r.isTimed(i))
 	}
-	if r.narrows() {
+	if r.narrows() || r.out.decoding.indexer != nil {
 		r.to.parsed = append(r.to.parsed, r.out.narrowing.parsed[i])
 	}
 	r.to.intact = append(r.to.intact, intact)

@@ -11,7 +11,7 @@ import (
 
 // Adjacent stages with StageSpec.Members share one parse of each JSON value. Their modules get an object with only the
 // members that they read, and the members that they change are written back. A module gets any value whole that is not
-// known to be a valid object, so it alone decides what is invalid.
+// known to be a valid object, so it alone decides what is invalid. Stages with an indexingCodec share its indexes likewise.
 
 // maxNarrowedBytes keeps narrowed records far from the default limits, which therefore apply as to whole values.
 const maxNarrowedBytes = 32 << 10
@@ -37,13 +37,20 @@ func (r *run) narrows() bool { return r.current.reads != 0 && r.out.decoding.cod
 type parsed struct {
 	start    *byte // with size, identifies the value, whose bytes never change during a run
 	size     int32
-	from, to int32 // in narrowing.members
+	from, to int32 // in narrowing.members, or in narrowing.indexes
 	valid    bool
+	indexed  bool // the result is that of an indexingCodec
+}
+
+// describes reports whether p is a result for a value.
+func (p *parsed) describes(value []byte) bool {
+	return len(value) > 0 && p.start == &value[0] && int(p.size) == len(value)
 }
 
 // narrowing is the state of the stages that share a parse.
 type narrowing struct {
 	members []members.Member // of all values of the run
+	indexes []int32          // likewise
 	parsed  []parsed         // beside run.from.records
 	own     []parsed         // memory of parsed for the first of the stages
 	first   int              // index in run.from of records[0]
@@ -58,8 +65,8 @@ type narrowing struct {
 
 // bytes is the memory that grows with the run, outside the arena.
 func (n *narrowing) bytes() int {
-	const memberBytes = 16
-	return memberBytes * len(n.members)
+	const memberBytes, indexBytes = 16, 4
+	return memberBytes*len(n.members) + indexBytes*len(n.indexes)
 }
 
 // overhead is what the run would not have made with whole values.
@@ -69,8 +76,9 @@ func (n *narrowing) reset() {
 	clear(n.own)
 	clear(n.records)
 	if n.bytes() > maxCallBytes {
-		n.members = nil
+		n.members, n.indexes = nil, nil
 	}
+	n.indexes = n.indexes[:0]
 	n.inputs.Reset()
 	n.members, n.parsed, n.own, n.records, n.waste = n.members[:0], nil, n.own[:0], n.records[:0], 0
 }
@@ -85,6 +93,28 @@ func (n *narrowing) begin(from *set) {
 	}
 }
 
+// indexOf returns the index that was kept for a value of the stage's record i, or nil.
+func (n *narrowing) indexOf(i int, value []byte) []int32 {
+	if p := &n.parsed[i]; p.indexed && p.describes(value) {
+		return n.indexes[p.from:p.to]
+	}
+	return nil
+}
+
+// keepIndex copies a new index of a value of the stage's record i. It omits one with more elements than the value has bytes, so
+// that a wide schema cannot multiply the memory of a run.
+func (n *narrowing) keepIndex(i int, value []byte, index []int32) {
+	if len(index) == 0 || len(index) > len(value) {
+		return
+	}
+	if kept := n.indexOf(i, value); kept != nil && &kept[0] == &index[0] {
+		return
+	}
+	from := len(n.indexes)
+	n.indexes = append(n.indexes, index...)
+	n.parsed[i] = parsed{start: &value[0], size: int32(len(value)), from: int32(from), to: int32(len(n.indexes)), indexed: true}
+}
+
 // membersOf returns the members of record i of r.from that any stage reads. It is false if the record stays whole.
 func (r *run) membersOf(i int) ([]members.Member, bool) {
 	n, rec := &r.out.narrowing, &r.from.records[i]
@@ -92,8 +122,8 @@ func (r *run) membersOf(i int) ([]members.Member, bool) {
 		return nil, false
 	}
 	p := &n.parsed[i]
-	if p.start != &rec.Value[0] || int(p.size) != len(rec.Value) {
-		p.start, p.size, p.from = &rec.Value[0], int32(len(rec.Value)), int32(len(n.members))
+	if p.indexed || !p.describes(rec.Value) {
+		*p = parsed{start: &rec.Value[0], size: int32(len(rec.Value)), from: int32(len(n.members))}
 		n.members, p.valid = n.inputs.Find(&r.pipeline.finder, n.members, rec.Value)
 		p.to = int32(len(n.members))
 	}

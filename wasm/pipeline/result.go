@@ -83,7 +83,7 @@ type set struct {
 	sources []int32
 	intact  []bool   // the record is its source, unchanged
 	timed   []bool   // the record comes of a timer; empty in a run without state
-	parsed  []parsed // empty unless the previous stage got narrowed values
+	parsed  []parsed // empty unless the previous stage got narrowed values, or had an indexingCodec
 }
 
 func (s *set) reset() {

@@ -133,7 +133,7 @@ func (r *run) stage(s *stage) error {
 func (r *run) calls() error {
 	if r.current.newCodec != nil {
 		if codec := r.current.newCodec(r.ctx); codec != nil {
-			r.out.decoding.open(codec)
+			r.out.decoding.open(codec, r.current.stateful)
 			defer r.out.decoding.close()
 		}
 	}

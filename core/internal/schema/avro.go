@@ -73,6 +73,7 @@ type avroField struct {
 type avroFormat struct {
 	root      *avroType
 	notations []notation // of its types, each once
+	stamp     int32      // see Index
 }
 
 func compileAvro(m *workmem.Meter, source Source) (*Schema, error) {
@@ -88,7 +89,7 @@ func compileAvro(m *workmem.Meter, source Source) (*Schema, error) {
 		return nil, err
 	}
 	b := avroBuilder{named: map[string]*avroType{}, defined: map[string]bool{}, identity: parsed.Canonical()}
-	f := &avroFormat{root: b.build(parsed.Root(), "")}
+	f := &avroFormat{root: b.build(parsed.Root(), ""), stamp: newStamp()}
 	finite := map[*avroType]bool{}
 	for name, t := range b.named {
 		if !b.defined[name] {

@@ -34,25 +34,37 @@ func (f *avroFormat) selection(names []string) *Selection {
 		}
 		root.fields, root.positions[field.name] = append(root.fields, field), i
 	}
-	return &Selection{sel}
+	return &Selection{format: sel, stamp: f.stamp, fields: len(f.root.fields)}
 }
 
-func (s *avroSelection) covers(w *Scratch, payload []byte, budget int) bool {
-	all := len(s.whole.root.fields)
-	return s.locate(w, avroSkipper{in: payload, budget: budget}, all) && int(w.bounds[all]) == len(payload)
+func (s *avroSelection) locate(bounds []int32, payload []byte, budget int) (left int, ok bool) {
+	k := avroSkipper{in: payload, budget: budget}
+	bounds[0] = 0
+	ok = k.fields(s.whole.root.fields, 1, bounds[1:]) && k.at == len(payload)
+	return k.budget, ok
 }
 
-func (s *avroSelection) appendJSON(w *Scratch, dst, payload []byte) ([]byte, error) {
-	s.gather(w, payload)
-	r := avroReader{in: w.part, out: dst, output: outputFor(w.Meter, dst, payload)}
-	return r.all(s.part.root)
-}
-
-func (s *avroSelection) encode(w *Scratch, dst, text, payload []byte) (_ []byte, err error) {
-	if !s.relocate(w, payload) {
-		return nil, errors.New("the original value cannot be read")
+func (s *avroSelection) appendJSON(w *Scratch, dst, payload []byte, index Index) ([]byte, error) {
+	r := avroReader{in: payload, out: append(dst, '{'), output: outputFor(w.Meter, dst, payload)}
+	for i, position := range s.positions {
+		f := &s.part.root.fields[i]
+		if i > 0 {
+			r.out = append(r.out, ',')
+		}
+		r.out, r.at = append(append(r.out, f.key...), ':'), int(index.field(position).From)
+		if r.value(f.typ, jsondoc.Span{}, 1); r.err != nil {
+			return r.out, inField(f.name, r.err)
+		}
 	}
-	s.gather(w, payload)
+	return append(r.out, '}'), nil
+}
+
+func (s *avroSelection) encode(w *Scratch, dst, text, payload []byte, index Index) (_ []byte, err error) {
+	w.part = w.part[:0]
+	for _, position := range s.positions {
+		old := index.field(position)
+		w.part = append(w.part, payload[old.From:old.To]...)
+	}
 	if w.changed, err = s.part.encode(w, w.changed[:0], text, w.part); err != nil {
 		return nil, err
 	}
@@ -60,8 +72,8 @@ func (s *avroSelection) encode(w *Scratch, dst, text, payload []byte) (_ []byte,
 		return nil, err
 	}
 	made, copied := avroSkipper{in: w.changed, budget: math.MaxInt, trusted: true}, int32(0)
-	for i, old := range w.selected {
-		from := made.at
+	for i, position := range s.positions {
+		old, from := index.field(position), made.at
 		if !made.value(s.part.root.fields[i].typ, 1) {
 			return nil, errors.New("an encoded field cannot be read")
 		}
@@ -70,43 +82,17 @@ func (s *avroSelection) encode(w *Scratch, dst, text, payload []byte) (_ []byte,
 	return append(dst, payload[copied:]...), nil
 }
 
-func (s *avroSelection) splice(w *Scratch, dst, text, payload []byte) (_ []byte, ok bool) {
-	if len(s.positions) == 0 || !s.relocate(w, payload) {
+func (s *avroSelection) splice(w *Scratch, dst, text, payload []byte, index Index) (_ []byte, ok bool) {
+	if len(s.positions) == 0 {
 		return nil, false
 	}
 	splicer := avroSplicer{Scratch: w, rendered: outputFor(w.Meter, nil, payload), original: avroSkipper{in: payload}, rest: text, out: dst}
-	if !splicer.record(s.part.root, w.selected) {
-		return nil, false
+	for i, position := range s.positions {
+		lead := len(splicer.out) - splicer.copied
+		if splicer.original.at = int(index.field(position).From); !splicer.field(s.part.root, i) {
+			return nil, false
+		}
+		w.spliced.resize(position, len(splicer.out)-splicer.copied-lead)
 	}
-	return splicer.finish()
-}
-
-// gather puts the bytes of the fields that locate has found into w.part.
-func (*avroSelection) gather(w *Scratch, payload []byte) {
-	w.part = w.part[:0]
-	for _, field := range w.selected {
-		w.part = append(w.part, payload[field.From:field.To]...)
-	}
-}
-
-// relocate is locate for a covered payload. It skips only the fields up to the last selected one.
-func (s *avroSelection) relocate(w *Scratch, payload []byte) bool {
-	n := 0
-	if len(s.positions) > 0 {
-		n = s.positions[len(s.positions)-1] + 1
-	}
-	return s.locate(w, avroSkipper{in: payload, budget: math.MaxInt}, n)
-}
-
-// locate skips the first n fields, which include the selected ones, and puts the ranges of the latter into w.selected.
-func (s *avroSelection) locate(w *Scratch, k avroSkipper, n int) bool {
-	w.bounds = slices.Grow(w.bounds[:0], n+1)[:n+1]
-	if w.bounds[0] = 0; !k.fields(s.whole.root.fields[:n], 1, w.bounds[1:]) {
-		return false
-	}
-	w.selected = w.selected[:0]
-	for _, i := range s.positions {
-		w.selected = append(w.selected, jsondoc.Span{From: w.bounds[i], To: w.bounds[i+1]})
-	}
-	return true
+	return append(splicer.out, payload[splicer.copied:]...), string(splicer.rest) == "}"
 }

@@ -125,27 +125,31 @@ func members(all map[string]json.RawMessage, names []string, changed map[string]
 }
 
 // compareEdit requires that a Selection shows the chosen members of a valid value, and encodes a random edit of them as the
-// Schema does. It returns the edit and its encoding.
-func (r *sampler) compareEdit(t *testing.T, s *Schema, selection *Selection, value []byte, chosen []string) (made, encoded []byte) {
+// Schema does. The Index of a spliced value must equal a new one. It reports whether a change was spliced.
+func (r *sampler) compareEdit(t *testing.T, s *Schema, selection *Selection, value []byte, chosen []string) (spliced bool) {
 	t.Helper()
 	var w Scratch
 	var all map[string]json.RawMessage
 	whole, wholeErr := s.AppendJSON(nil, value)
-	part, covered, err := selection.AppendJSON(&w, nil, value)
-	if err = errors.Join(err, wholeErr, json.Unmarshal(whole, &all)); err != nil || !covered || !bytes.Equal(part, members(all, chosen, nil)) {
+	index := slices.Clone(s.Select(nil).Index(&w, value, nil)) // as an earlier stage with other fields leaves it
+	part, err := selection.AppendJSON(&w, nil, value, selection.Index(&w, value, index))
+	if err = errors.Join(err, wholeErr, json.Unmarshal(whole, &all)); err != nil || !bytes.Equal(part, members(all, chosen, nil)) {
 		t.Fatalf("%s: %s of %s (%v)", s.Text, part, whole, err)
 	}
 	changed := map[string][]byte{}
 	for _, name := range chosen {
 		changed[name] = r.edit(fmt.Appendf(nil, "%q:%s", name, all[name]))
 	}
-	made = members(all, chosen, changed)
+	made := members(all, chosen, changed)
 	want, wantErr := s.Encode(&w, nil, members(all, slices.Sorted(maps.Keys(all)), changed), value)
-	encoded, err = selection.Encode(&w, nil, made, value)
+	encoded, moved, err := selection.Encode(&w, nil, made, value, index)
 	if (err == nil) != (wantErr == nil) || err == nil && !bytes.Equal(encoded, want) {
 		t.Fatalf("%s: %s becomes %s:\n%q, %v; want\n%q, %v", s.Text, part, made, encoded, err, want, wantErr)
 	}
-	return made, encoded
+	if moved != nil && !slices.Equal(moved, selection.Index(&w, encoded, nil)) {
+		t.Fatalf("%s: the index of %q is %v, want %v", s.Text, encoded, moved, selection.Index(&w, encoded, nil))
+	}
+	return moved != nil && !bytes.Equal(encoded, value)
 }
 
 func TestAvroSelectionEqualsTheWholeConversion(t *testing.T) {
@@ -168,19 +172,31 @@ func TestAvroSelectionEqualsTheWholeConversion(t *testing.T) {
 				value[headerSize+r.IntN(len(value)-headerSize)] ^= 1 << r.IntN(8)
 			}
 			_, wholeErr := s.AppendJSON(nil, value)
-			if covered := selection.Covers(&w, value); covered != (wholeErr == nil) {
+			if covered := selection.Index(&w, value, nil) != nil; covered != (wholeErr == nil) {
 				t.Fatalf("seed %d, %q: covered is %t, and the error of the whole value %v", seed, value, covered, wholeErr)
 			} else if !covered {
 				refused++
 				continue
 			}
-			made, got := r.compareEdit(t, s, selection, value, chosen)
-			if _, ok := selection.format.splice(&w, nil, made, value[headerSize:]); ok && !bytes.Equal(got, value) {
+			if r.compareEdit(t, s, selection, value, chosen) {
 				spliced++
 			}
 		}
 	}
 	if spliced < 500 || refused < 100 {
 		t.Errorf("only %d edits were spliced, and %d values refused", spliced, refused)
+	}
+}
+
+func TestIndexOfAnotherSchemaIsNotUsed(t *testing.T) {
+	const text = `{"type":"record","name":"R","fields":[{"name":"a","type":%q},{"name":"b","type":"string"}]}`
+	var w Scratch
+	value := framed("\x02\xff\x02x")
+	known := slices.Clone(compiled(t, Avro, fmt.Sprintf(text, "bytes")).Select(nil).Index(&w, value, nil))
+	if known == nil {
+		t.Fatal("the value has no index")
+	}
+	if index := compiled(t, Avro, fmt.Sprintf(text, "string")).Select([]string{"b"}).Index(&w, value, known); index != nil {
+		t.Errorf("a value with an invalid string has the index %v", index)
 	}
 }

@@ -18,21 +18,22 @@ type avroSplicer struct {
 	out      []byte
 }
 
-// record takes the fields from their places in the original, or from the current offset on if places is nil.
-func (s *avroSplicer) record(t *avroType, places []jsondoc.Span) bool {
-	if !s.rest.SkipByte('{') {
-		return false
-	}
+func (s *avroSplicer) record(t *avroType) bool {
 	for i := range t.fields {
-		f := &t.fields[i]
-		if places != nil {
-			s.original.at = int(places[i].From)
-		}
-		if i > 0 && !s.rest.SkipByte(',') || !jsondoc.Skip(&s.rest, f.key) || !s.rest.SkipByte(':') || !s.value(f.typ) {
+		if !s.field(t, i) {
 			return false
 		}
 	}
-	return s.rest.SkipByte('}')
+	return (len(t.fields) > 0 || s.rest.SkipByte('{')) && s.rest.SkipByte('}')
+}
+
+// field handles a field of a record, with the brace or comma before it.
+func (s *avroSplicer) field(t *avroType, i int) bool {
+	f, before := &t.fields[i], byte(',')
+	if i == 0 {
+		before = '{'
+	}
+	return s.rest.SkipByte(before) && jsondoc.Skip(&s.rest, f.key) && s.rest.SkipByte(':') && s.value(f.typ)
 }
 
 func (s *avroSplicer) value(t *avroType) bool {
@@ -43,7 +44,7 @@ func (s *avroSplicer) value(t *avroType) bool {
 	}
 	switch t.kind {
 	case avroRecord:
-		return s.record(t, nil)
+		return s.record(t)
 	case avroString:
 		if made, ok := s.rest.PlainString(); ok {
 			return s.replace(t, made)
@@ -73,9 +74,4 @@ func (s *avroSplicer) unchanged(t *avroType) bool {
 	r.value(t, jsondoc.Span{}, 1)
 	s.text, s.rendered, k.at = r.out, r.output, r.at
 	return r.err == nil && jsondoc.Skip(&s.rest, r.out)
-}
-
-// finish returns the payload, if the JSON has ended.
-func (s *avroSplicer) finish() ([]byte, bool) {
-	return append(s.out, s.original.in[s.copied:]...), len(s.rest) == 0
 }

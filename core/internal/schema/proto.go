@@ -29,6 +29,7 @@ type protoFormat struct {
 	unordered bool
 	// firstPlan returns that of the first message, which must exist.
 	firstPlan func() *protoPlan
+	stamp     int32 // see Index
 }
 
 // compileProto accepts the text of a .proto file, or its descriptor in base64, which librdkafka's clients send.
@@ -50,7 +51,7 @@ func compileProto(m *workmem.Meter, source Source) (*Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &protoFormat{file: linked.file, extensions: extensionsOf(linked.file), unordered: registered == unordered}
+	f := &protoFormat{file: linked.file, extensions: extensionsOf(linked.file), unordered: registered == unordered, stamp: newStamp()}
 	f.firstPlan = sync.OnceValue(func() *protoPlan { return planOf(f.file.Messages().Get(0)) })
 	f.indexing, f.mixed = indexingOf(registered, linked, f.unordered), isMixed(linked.file.Messages())
 	s := &Schema{Text: source.Text, Registered: source.Registered, Flaw: linked.flaw, format: f, identity: []byte(unordered)}

@@ -28,6 +28,7 @@ type protoPlan struct {
 type protoStep struct {
 	descriptor protoreflect.FieldDescriptor
 	index      int
+	position   int    // in protoPlan.marshaled; -1 if it is not there
 	key        string // in quotes, with a colon
 	tag        uint64
 	kind       protoreflect.Kind
@@ -91,12 +92,15 @@ func (p *protoPlanner) fill(m protoreflect.MessageDescriptor) {
 	}
 	// The library marshals the members of oneofs last.
 	slices.SortFunc(plan.marshaled, func(a, b *protoStep) int { return cmp.Or(cmp.Compare(a.oneof, b.oneof), cmp.Compare(a.tag, b.tag)) })
+	for position, f := range plan.marshaled {
+		f.position = position
+	}
 	plan.ordered = slices.IsSortedFunc(plan.marshaled, func(a, b *protoStep) int { return cmp.Compare(a.index, b.index) })
 }
 
 func (p *protoPlanner) step(fd protoreflect.FieldDescriptor) protoStep {
 	f := protoStep{
-		descriptor: fd, index: fd.Index(), key: string(jsondoc.AppendString(nil, string(fd.Name()))) + ":", kind: fd.Kind(),
+		descriptor: fd, index: fd.Index(), position: -1, key: string(jsondoc.AppendString(nil, string(fd.Name()))) + ":", kind: fd.Kind(),
 		wire: wireType(fd.Kind()), jsonBytes: valueBytes, presence: fd.HasPresence(), list: fd.IsList(), packed: fd.IsPacked(),
 	}
 	if f.tag = protowire.EncodeTag(fd.Number(), f.wire); f.packed {
@@ -162,12 +166,12 @@ type protoChecker struct {
 	budget int // bytes of JSON, apart from the content of strings and bytes
 }
 
-// message checks the end of in, from an offset on.
-func (c *protoChecker) message(plan *protoPlan, in []byte, at, depth int) bool {
+// message checks the end of in, from an offset on. bounds, unless it is nil, gets those of an Index.
+func (c *protoChecker) message(plan *protoPlan, in []byte, at, depth int, bounds []int32) bool {
 	if c.budget -= plan.jsonBytes; c.budget < 0 || !plan.supported || depth >= maxProtoDepth/2 {
 		return false
 	}
-	oneof := 0
+	oneof, bounded := 0, 0
 	for rest := plan.marshaled; at < len(in); {
 		tag, size := shortestVarint(in, at)
 		for len(rest) > 0 && rest[0].tag != tag {
@@ -177,6 +181,9 @@ func (c *protoChecker) message(plan *protoPlan, in []byte, at, depth int) bool {
 			return false
 		}
 		f := rest[0]
+		for ; bounds != nil && bounded <= f.position; bounded++ {
+			bounds[bounded] = int32(at)
+		}
 		if oneof = f.oneof; !f.list || f.packed {
 			rest = rest[1:]
 		}
@@ -188,6 +195,9 @@ func (c *protoChecker) message(plan *protoPlan, in []byte, at, depth int) bool {
 		if at < 0 {
 			return false
 		}
+	}
+	for ; bounded < len(bounds); bounded++ {
+		bounds[bounded] = int32(at)
 	}
 	return c.budget >= 0
 }
@@ -208,11 +218,14 @@ func (c *protoChecker) packed(f *protoStep, in []byte, at int) (end int) {
 func (c *protoChecker) value(f *protoStep, in []byte, at, depth int) (end int) {
 	value, end := f.read(in, at)
 	valid := end >= 0 && (value != 0 || f.presence || f.list)
-	switch c.budget -= f.jsonBytes; f.kind {
+	if f.list { // the plan has counted any other value, so adding or removing a string does not change the cost in an Index
+		c.budget -= f.jsonBytes
+	}
+	switch f.kind {
 	case protoreflect.StringKind:
 		valid = valid && (isASCII(in, end-int(value), end) || utf8.Valid(in[end-int(value):end]))
 	case protoreflect.MessageKind:
-		valid = valid && c.message(f.message, in[:end], end-int(value), depth+1)
+		valid = valid && c.message(f.message, in[:end], end-int(value), depth+1, nil)
 	case protoreflect.BoolKind:
 		valid = valid && value <= 1
 	case protoreflect.Int32Kind, protoreflect.EnumKind:

@@ -13,7 +13,8 @@ import (
 type protoSelection struct {
 	format *protoFormat
 	plan   *protoPlan
-	chosen []bool // by the index of the field
+	chosen []bool       // by the index of the field
+	fields []*protoStep // the chosen ones, in the order of the JSON
 }
 
 func (f *protoFormat) selection(names []string, renames *Renames) *Selection {
@@ -30,35 +31,65 @@ func (f *protoFormat) selection(names []string, renames *Renames) *Selection {
 			s.chosen[fd.Index()] = true
 		}
 	}
-	return &Selection{s}
+	for i, chosen := range s.chosen {
+		if chosen {
+			s.fields = append(s.fields, &s.plan.fields[i])
+		}
+	}
+	return &Selection{format: s, stamp: f.stamp, fields: len(s.plan.marshaled)}
 }
 
-func (s *protoSelection) covers(_ *Scratch, payload []byte, budget int) bool {
+func (s *protoSelection) locate(bounds []int32, payload []byte, budget int) (left int, ok bool) {
 	c := protoChecker{budget: budget}
-	return len(payload) > 0 && payload[0] == 0 && c.message(s.plan, payload, 1, 0)
+	ok = len(payload) > 0 && payload[0] == 0 && c.message(s.plan, payload, 1, 0, bounds)
+	return c.budget, ok
 }
 
-func (s *protoSelection) appendJSON(w *Scratch, dst, payload []byte) ([]byte, error) {
-	p := plannedPrinter{protoPrinter{out: dst, output: outputFor(w.Meter, dst, payload)}, w}
-	w.selected = w.selected[:0]
-	err := p.object(s.plan, payload, 1, s.chosen)
-	return p.out, err
+// placeIn returns the range of a top-level field. It is empty for a field that no canonical payload has.
+func (f *protoStep) placeIn(index Index) jsondoc.Span {
+	if f.position < 0 {
+		return jsondoc.Span{}
+	}
+	return index.field(f.position)
 }
 
-func (s *protoSelection) encode(w *Scratch, dst, text, payload []byte) ([]byte, error) {
+func (s *protoSelection) appendJSON(w *Scratch, dst, payload []byte, index Index) ([]byte, error) {
+	p := plannedPrinter{protoPrinter{out: append(dst, '{'), output: outputFor(w.Meter, dst, payload)}, w}
+	for _, f := range s.fields {
+		if err := p.member(f, payload, f.placeIn(index)); err != nil {
+			return p.out, err
+		}
+	}
+	return append(p.out, '}'), nil
+}
+
+func (s *protoSelection) encode(w *Scratch, dst, text, payload []byte, _ Index) ([]byte, error) {
 	return s.format.encodeSome(w, dst, text, payload, s.chosen)
 }
 
-func (s *protoSelection) splice(w *Scratch, dst, text, payload []byte) (_ []byte, ok bool) {
+func (s *protoSelection) splice(w *Scratch, dst, text, payload []byte, index Index) (_ []byte, ok bool) {
 	printer := plannedPrinter{protoPrinter{out: w.text, output: outputFor(w.Meter, nil, payload)}, w}
-	splicer := protoSplicer{printer: printer, rest: text, out: append(dst, 0)}
-	w.selected = w.selected[:0]
-	ok = splicer.object(s.plan, payload, 1, s.chosen) && len(splicer.rest) == 0
+	splicer := protoSplicer{printer: printer, rest: text, out: dst}
+	if !s.plan.ordered || !splicer.rest.SkipByte('{') {
+		return nil, false
+	}
+	copied, members := int32(0), 0
+	for _, f := range s.fields {
+		place := f.placeIn(index)
+		if f.position >= 0 {
+			splicer.out, copied = append(splicer.out, payload[copied:place.From]...), place.To
+		}
+		before := len(splicer.out)
+		if !splicer.member(f, payload, place, &members) {
+			return nil, false
+		}
+		w.spliced.resize(f.position, len(splicer.out)-before-int(place.To-place.From))
+	}
 	w.text = splicer.printer.out
-	return splicer.out, ok
+	return append(splicer.out, payload[copied:]...), string(splicer.rest) == "}"
 }
 
-// plannedPrinter is protoPrinter for canonical payloads. Scratch.selected is its stack of the places of fields.
+// plannedPrinter is protoPrinter for canonical payloads.
 type plannedPrinter struct {
 	protoPrinter
 	scratch *Scratch
@@ -66,32 +97,35 @@ type plannedPrinter struct {
 
 // eachField visits the places of the fields in the end of in, until visit returns false.
 func (p *plannedPrinter) eachField(plan *protoPlan, in []byte, at int, visit func(f *protoStep, place jsondoc.Span) bool) (all bool) {
-	base := len(p.scratch.selected)
-	p.scratch.selected, all = plan.locate(p.scratch.selected, in, at), true
+	base := len(p.scratch.places)
+	p.scratch.places, all = plan.locate(p.scratch.places, in, at), true
 	for i := 0; all && i < len(plan.fields); i++ {
-		all = visit(&plan.fields[i], p.scratch.selected[base+i])
+		all = visit(&plan.fields[i], p.scratch.places[base+i])
 	}
-	p.scratch.selected = p.scratch.selected[:base]
+	p.scratch.places = p.scratch.places[:base]
 	return all
 }
 
-// isShown reports whether the JSON has a field. A nil chosen has all.
-func (f *protoStep) isShown(place jsondoc.Span, chosen []bool) bool {
-	return (chosen == nil || chosen[f.index]) && (place.From < place.To || !f.presence)
-}
+// isShown reports whether the JSON has a field.
+func (f *protoStep) isShown(place jsondoc.Span) bool { return place.From < place.To || !f.presence }
 
-func (p *plannedPrinter) object(plan *protoPlan, in []byte, at int, chosen []bool) (err error) {
+func (p *plannedPrinter) object(plan *protoPlan, in []byte, at int) (err error) {
 	p.out = append(p.out, '{')
 	p.eachField(plan, in, at, func(f *protoStep, place jsondoc.Span) bool {
-		if f.isShown(place, chosen) {
-			p.separate()
-			p.out = append(p.out, f.key...)
-			err = p.values(f, in[:place.To], int(place.From))
-		}
+		err = p.member(f, in, place)
 		return err == nil
 	})
 	p.out = append(p.out, '}')
 	return err
+}
+
+func (p *plannedPrinter) member(f *protoStep, in []byte, place jsondoc.Span) error {
+	if !f.isShown(place) {
+		return nil
+	}
+	p.separate()
+	p.out = append(p.out, f.key...)
+	return p.values(f, in[:place.To], int(place.From))
 }
 
 // values prints a field, which is the end of in.
@@ -122,7 +156,7 @@ func (p *plannedPrinter) value(f *protoStep, in []byte, at int) (end int, err er
 	value, end := f.read(in, at)
 	switch f.kind {
 	case protoreflect.MessageKind:
-		return end, p.object(f.message, in[:end], end-int(value), nil)
+		return end, p.object(f.message, in[:end], end-int(value))
 	case protoreflect.StringKind:
 		if text := in[end-int(value) : end]; jsondoc.PlainPrefix(text) == len(text) {
 			p.out = append(append(append(p.out, '"'), text...), '"')
@@ -141,17 +175,20 @@ type protoSplicer struct {
 	out     []byte
 }
 
-func (s *protoSplicer) object(plan *protoPlan, in []byte, at int, chosen []bool) bool {
-	first := true
+func (s *protoSplicer) object(plan *protoPlan, in []byte, at int) bool {
+	members := 0
 	return plan.ordered && s.rest.SkipByte('{') && s.printer.eachField(plan, in, at, func(f *protoStep, place jsondoc.Span) bool {
-		if !f.isShown(place, chosen) {
-			s.out = append(s.out, in[place.From:place.To]...)
-			return true
-		}
-		separated := first || s.rest.SkipByte(',')
-		first = false
-		return separated && jsondoc.Skip(&s.rest, f.key) && s.field(f, in[:place.To], int(place.From))
+		return s.member(f, in, place, &members)
 	}) && s.rest.SkipByte('}')
+}
+
+// member handles a field with its name. members counts those of the object so far.
+func (s *protoSplicer) member(f *protoStep, in []byte, place jsondoc.Span, members *int) bool {
+	if !f.isShown(place) {
+		return true
+	}
+	*members++
+	return (*members == 1 || s.rest.SkipByte(',')) && jsondoc.Skip(&s.rest, f.key) && s.field(f, in[:place.To], int(place.From))
 }
 
 // field handles one that is the end of in.
@@ -169,7 +206,7 @@ func (s *protoSplicer) field(f *protoStep, in []byte, at int) bool {
 		length, end := delimited(in, at+protowire.SizeVarint(f.tag))
 		s.out = protowire.AppendVarint(s.out, f.tag)
 		start := len(s.out)
-		ok := s.object(f.message, in, end-int(length), nil)
+		ok := s.object(f.message, in, end-int(length))
 		var size [10]byte
 		s.out = slices.Insert(s.out, start, protowire.AppendVarint(size[:0], uint64(len(s.out)-start))...)
 		return ok

@@ -1,7 +1,6 @@
 package schema
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -127,7 +126,7 @@ func TestProtobufSelectionEqualsTheWholeConversion(t *testing.T) {
 			payload := r.protoPayload(t, s.format.(*protoFormat).file.Messages().Get(0))
 			value := framed(string(payload))
 			all, wholeErr := s.AppendJSON(nil, value)
-			switch covered := selection.Covers(&w, value); {
+			switch covered := selection.Index(&w, value, nil) != nil; {
 			case covered && wholeErr != nil:
 				t.Fatalf("seed %d: %q is covered, but %v", seed, value, wholeErr)
 			case wholeErr != nil:
@@ -140,8 +139,7 @@ func TestProtobufSelectionEqualsTheWholeConversion(t *testing.T) {
 					t.Fatal(err)
 				}
 				shown := slices.DeleteFunc(slices.Clone(chosen), func(name string) bool { return fields[name] == nil })
-				made, got := r.compareEdit(t, s, selection, value, shown)
-				if _, ok := selection.format.splice(&w, nil, made, payload); ok && !bytes.Equal(got, value) {
+				if r.compareEdit(t, s, selection, value, shown) {
 					spliced++
 				}
 			}

@@ -93,16 +93,16 @@ type Scratch struct {
 	types     []*avroType // for each span, its type or union branch
 	fields    []jsondoc.Value
 
-	// For a Selection: the offsets between all fields, the ranges of its fields, their original bytes and their new bytes.
-	bounds        []int32
-	selected      []jsondoc.Span
-	part, changed []byte
+	// For a Selection:
+	located, spliced Index
+	places           []jsondoc.Span // a stack of the fields of nested messages
+	part, changed    []byte         // the original and the new bytes of the selected fields
 }
 
 // Size is roughly the memory that w holds.
 func (w *Scratch) Size() int {
 	return cap(w.text) + cap(w.restored) + jsondoc.NodeBytes*(cap(w.made.Nodes)+cap(w.old.Nodes)) + 20*cap(w.spans) + 16*cap(w.fields) +
-		4*cap(w.bounds) + 8*cap(w.selected) + cap(w.part) + cap(w.changed) + cap(w.pruned)
+		4*(cap(w.located)+cap(w.spliced)) + 8*cap(w.places) + cap(w.part) + cap(w.changed) + cap(w.pruned)
 }
 
 // Compile parses and validates a schema.

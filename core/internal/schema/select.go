@@ -1,5 +1,7 @@
 package schema
 
+import "slices"
+
 // maxSelectedBytes is the largest payload of which a Selection converts only a part.
 const maxSelectedBytes = 16 << 10
 
@@ -7,18 +9,21 @@ const maxSelectedBytes = 16 << 10
 const valueBytes = 32
 
 // Selection converts only some top-level fields of records to JSON and back. It is safe for concurrent use.
-type Selection struct{ format selectedFormat }
+type Selection struct {
+	format selectedFormat
+	stamp  int32 // of the compiled schema
+	fields int   // in an Index
+}
 
-// selectedFormat is the part of a Selection that depends on the format. The last three methods need a covered payload.
+// selectedFormat is the part of a Selection that depends on the format.
 type selectedFormat interface {
-	// covers reports whether the whole payload certainly converts to JSON, within a budget of bytes for all but the
-	// content of strings and bytes.
-	covers(w *Scratch, payload []byte, budget int) bool
-	// appendJSON must directly follow covers, which may leave the places of the fields in w.
-	appendJSON(w *Scratch, dst, payload []byte) ([]byte, error)
-	// splice is encode for the most common edits. It returns false for others.
-	splice(w *Scratch, dst, text, payload []byte) (_ []byte, ok bool)
-	encode(w *Scratch, dst, text, payload []byte) ([]byte, error)
+	// locate reports whether the whole payload certainly converts to JSON, within a budget of bytes for all but the content of
+	// strings and bytes. It then fills in the bounds of an Index, and returns the unused budget.
+	locate(bounds []int32, payload []byte, budget int) (left int, ok bool)
+	appendJSON(w *Scratch, dst, payload []byte, index Index) ([]byte, error)
+	// splice is encode for the most common edits, and returns false for others. It resizes the fields of Scratch.spliced.
+	splice(w *Scratch, dst, text, payload []byte, index Index) (_ []byte, ok bool)
+	encode(w *Scratch, dst, text, payload []byte, index Index) ([]byte, error)
 }
 
 // Select returns a Selection of the fields with one of the names, or nil if the schema does not allow one.
@@ -46,32 +51,45 @@ func (r *Renames) Select(names []string) *Selection {
 	return r.schema.Select(names)
 }
 
-// Covers validates all fields of a value. It returns false if s is nil, or the value is large, unusual or may be invalid. The
-// caller converts such a value whole, so errors are those of the Schema.
-func (s *Selection) Covers(w *Scratch, value []byte) bool {
+// Index validates all fields of a value, unless known is its Index in this schema. It returns nil if s is nil, or the value is
+// large, unusual or may be invalid. The caller converts such a value whole, so errors are those of the Schema. A new result is
+// valid until the next call with w.
+func (s *Selection) Index(w *Scratch, value []byte, known Index) Index {
 	payload := value[headerSize:]
-	// The other half of the limit is for the content of strings and bytes.
-	return s != nil && len(payload) <= maxSelectedBytes && s.format.covers(w, payload, jsonLimit(payload)/2)
-}
-
-// AppendJSON is Schema.AppendJSONWithin for the selected fields of a value that s covers. It does nothing for another value.
-func (s *Selection) AppendJSON(w *Scratch, dst, value []byte) (_ []byte, covered bool, err error) {
-	if !s.Covers(w, value) {
-		return dst, false, nil
+	if s == nil || len(payload) > maxSelectedBytes {
+		return nil
 	}
-	dst, err = s.format.appendJSON(w, dst, value[headerSize:])
-	return dst, true, err
+	budget := jsonLimit(payload) / 2 // the other half is for the content of strings and bytes
+	if len(known) > 0 && known[indexStamp] == s.stamp && int(known[indexCost]) <= budget {
+		return known
+	}
+	size := indexBounds + s.fields + 1
+	w.located = slices.Grow(w.located[:0], size)[:size]
+	left, ok := s.format.locate(w.located[indexBounds:], payload, budget)
+	if !ok {
+		return nil
+	}
+	w.located[indexStamp], w.located[indexCost] = s.stamp, int32(budget-left)
+	return w.located
 }
 
-// Encode is Schema.Encode for text that was made from the result of AppendJSON. s must cover original.
-func (s *Selection) Encode(w *Scratch, dst, text, original []byte) ([]byte, error) {
+// AppendJSON is Schema.AppendJSONWithin for the selected fields of a value.
+func (s *Selection) AppendJSON(w *Scratch, dst, value []byte, index Index) ([]byte, error) {
+	return s.format.appendJSON(w, dst, value[headerSize:], index)
+}
+
+// Encode is Schema.Encode for text that was made from the result of AppendJSON. index is that of original. The Index of the result
+// may be nil, and is valid until the next call with w.
+func (s *Selection) Encode(w *Scratch, dst, text, original []byte, index Index) ([]byte, Index, error) {
 	dst, payload := append(dst, original[:headerSize]...), original[headerSize:]
 	used := w.Meter.Used()
 	if len(text) <= maxSelectedBytes && w.Meter.Charge(growth*(len(payload)+len(text))) == nil {
-		if spliced, ok := s.format.splice(w, dst, text, payload); ok {
-			return spliced, nil
+		w.spliced = append(w.spliced[:0], index...)
+		if value, ok := s.format.splice(w, dst, text, payload, index); ok {
+			return value, w.spliced, nil
 		}
 	}
 	w.Meter.Rewind(used)
-	return s.format.encode(w, dst, text, payload)
+	value, err := s.format.encode(w, dst, text, payload, index)
+	return value, nil, err
 }

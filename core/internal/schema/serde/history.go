@@ -53,8 +53,10 @@ func (c *renamesCache) put(key renamesKey, r cachedRenames) {
 
 // renamesOf returns the session's renames for a value. Until consultHistory replaces them, they use only its schema.
 func (c *stageCodec) renamesOf(value []byte) (*schema.Renames, int, error) {
-	if id, err := schema.ID(value); err == nil && c.renames[id] != nil {
-		return c.renames[id], id, nil
+	if id, err := schema.ID(value); err == nil {
+		if renames := c.renames[id]; renames != nil {
+			return renames, id, nil
+		}
 	}
 	if err := c.resolve(); err != nil {
 		return nil, 0, err

@@ -14,7 +14,7 @@ import (
 // The source returns nil while no field of the stage has another name upstream. With Stage.Tombstones, a schema upstream
 // suffices, because the keys may still have theirs.
 func (c *Cache) PlainCodecs(stage Stage) func(ctx context.Context) pipeline.Codec {
-	stage.Target = Target{}
+	stage.Target, stage.Members = Target{}, nil
 	codecs := c.Codecs(stage)
 	return func(ctx context.Context) pipeline.Codec {
 		if !stage.Encoder.Prunes && (stage.Tombstones == nil || !stage.Tombstones.Always) { // the usual case needs no session

@@ -79,6 +79,9 @@ func (c *Cache) Codecs(stage Stage) func(ctx context.Context, subject string) pi
 		if stage.Target != (Target{}) {
 			return convertingCodec{&s.stage}
 		}
+		if stage.Members != nil {
+			return selectingCodec{&s.stage}
+		}
 		return &s.stage
 	}
 }
@@ -89,14 +92,22 @@ type stageCodec struct {
 	*sharedStage
 	key  renamesKey
 	plan *plan // nil until resolve has been called
-	// decodedWhole is set once the run has decoded a value without a Selection. Until then, Encode need not validate an
-	// original again to learn how it was decoded.
-	decodedWhole bool
 
 	aliases      *schema.Renames // for plain JSON
 	knowsAliases bool
 	guard        *schema.PlainGuard
 	knowsGuard   bool
+}
+
+// selectingCodec is the codec of a stage with Members. It shares the schema.Index of each value with other such stages.
+type selectingCodec struct{ *stageCodec }
+
+func (c selectingCodec) DecodeIndexed(dst, value []byte, known []int32) (text []byte, index []int32, err error) {
+	return c.decodeValue(dst, value, known)
+}
+
+func (c selectingCodec) EncodeIndexed(made, original []byte, known []int32) (value []byte, index []int32, err error) {
+	return c.encodeValue(made, original, known)
 }
 
 // selection returns the Selection of the stage's Members in a schema, or nil.
@@ -112,47 +123,53 @@ func (c *stageCodec) selection(id int, of func([]string) *schema.Selection) *sch
 	return s
 }
 
-// decodeSelected is Decode for a stage that follows no renamed fields.
-func (c *stageCodec) decodeSelected(dst, value []byte) ([]byte, error) {
+// decodeUnrenamed is decodeValue for a stage that follows no renamed fields.
+func (c *stageCodec) decodeUnrenamed(dst, value []byte, known schema.Index) (text []byte, index schema.Index, err error) {
 	compiled, id, err := c.schemaOf(value, "")
 	if err != nil {
-		return nil, fmt.Errorf("cannot decode the value: %w", err)
+		return nil, nil, fmt.Errorf("cannot decode the value: %w", err)
 	}
-	text, err := c.decode(func() ([]byte, error) {
-		if text, covered, err := c.selection(id, compiled.Select).AppendJSON(&c.scratch, dst, value); covered {
-			return text, err
+	s := c.selection(id, compiled.Select)
+	text, err = c.decode(func() ([]byte, error) {
+		if index = s.Index(&c.scratch, value, known); index != nil {
+			return s.AppendJSON(&c.scratch, dst, value, index)
 		}
 		return compiled.AppendJSONWithin(&c.meter, dst, value)
 	})
 	if err != nil {
-		return nil, undecodable("value", id, err)
+		return nil, nil, undecodable("value", id, err)
 	}
-	return text, nil
+	return text, index, nil
 }
 
 func (c *stageCodec) Decode(dst, value []byte) ([]byte, error) {
+	text, _, err := c.decodeValue(dst, value, nil)
+	return text, err
+}
+
+// decodeValue returns no index for a value that it converts whole.
+func (c *stageCodec) decodeValue(dst, value []byte, known schema.Index) (text []byte, index schema.Index, err error) {
 	if !c.follows() {
-		return c.decodeSelected(dst, value)
+		return c.decodeUnrenamed(dst, value, known)
 	}
 	renames, id, err := c.renamesOf(value)
 	if err != nil {
-		return nil, fmt.Errorf("cannot decode the value: %w", err)
+		return nil, nil, fmt.Errorf("cannot decode the value: %w", err)
 	}
 	convert := func() ([]byte, error) {
-		if text, covered, err := c.selection(id, renames.Select).AppendJSON(&c.scratch, dst, value); covered {
-			return text, err
+		s := c.selection(id, renames.Select)
+		if index = s.Index(&c.scratch, value, known); index != nil {
+			return s.AppendJSON(&c.scratch, dst, value, index)
 		}
-		c.decodedWhole = true
 		if envelope := c.envelope(renames); envelope != nil {
 			text, err := renames.AppendJSON(&c.meter, append(dst, envelope...), value)
 			return append(text, '}'), err
 		}
 		return renames.AppendJSON(&c.meter, dst, value)
 	}
-	text, err := c.decode(convert)
-	if errors.Is(err, schema.ErrNeedsHistory) {
+	if text, err = c.decode(convert); errors.Is(err, schema.ErrNeedsHistory) {
 		if renames, err = c.consultHistory(id); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		if c.selections[id] == nil { // an existing Selection stays, because earlier values of the run have only its fields
 			delete(c.selections, id)
@@ -161,16 +178,16 @@ func (c *stageCodec) Decode(dst, value []byte) ([]byte, error) {
 	}
 	if err != nil {
 		if unclear, ok := errors.AsType[*schema.RenameError](err); ok {
-			return nil, c.unclear(fmt.Errorf("cannot follow a field in a value of schema %d: %w", id, unclear))
+			return nil, nil, c.unclear(fmt.Errorf("cannot follow a field in a value of schema %d: %w", id, unclear))
 		}
-		return nil, undecodable("value", id, err)
+		return nil, nil, undecodable("value", id, err)
 	}
 	if c.Rows || c.Stores {
 		if err := c.checkConversion(renames, value, id); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
-	return text, nil
+	return text, index, nil
 }
 
 // envelope returns the start of Kafka Connect's envelope, if the module needs the types of a value and they are known.
@@ -190,22 +207,33 @@ func (c *stageCodec) unclear(err error) error {
 }
 
 func (c *stageCodec) Encode(made, original []byte) ([]byte, error) {
+	value, _, err := c.encodeValue(made, original, nil)
+	return value, err
+}
+
+// encodeValue takes the index of original, if it is known, and may return that of the result.
+func (c *stageCodec) encodeValue(made, original []byte, known schema.Index) (value []byte, index schema.Index, err error) {
 	if !c.follows() || original == nil {
-		return c.Session.Encode(made, original)
+		value, err = c.Session.Encode(made, original)
+		return value, nil, err
 	}
 	renames, id, err := c.renamesOf(original)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if err := c.checkTypes(renames, original, id); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	encode := renames.Encode
-	if s := c.selection(id, renames.Select); s != nil && (!c.decodedWhole || s.Covers(&c.scratch, original)) {
-		encode = s.Encode
-	}
-	value, err := c.encode(func(dst []byte) ([]byte, error) { return encode(&c.scratch, dst, made, original) })
-	return value, mismatch(id, err)
+	s := c.selection(id, renames.Select)
+	known = s.Index(&c.scratch, original, known) // nil if original was decoded whole
+	value, err = c.encode(func(dst []byte) (_ []byte, err error) {
+		if known == nil {
+			return renames.Encode(&c.scratch, dst, made, original)
+		}
+		dst, index, err = s.Encode(&c.scratch, dst, made, original, known)
+		return dst, err
+	})
+	return value, index, mismatch(id, err)
 }
 
 func (c *stageCodec) NeedsKeys() bool { return c.KeyHash || c.ComparesKeys }
