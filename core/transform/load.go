@@ -178,6 +178,7 @@ func (l *Loader) compile(ctx context.Context, spec Spec, logger *slog.Logger) (_
 		}
 	}
 	p.run, p.tables, p.timeTraits = own.run, own.tables, own.steps.timeTraits(spec)
+	p.sharesParse = own.sharesParse
 	if p.partitioning, err = l.partitioningOf(ctx, spec, own.steps); err != nil {
 		p.Release()
 		return nil, err
@@ -233,6 +234,8 @@ type compiled struct {
 	run    *pipeline.Pipeline
 	tables *bindings
 	steps  steps // including those that another step of the derivation runs
+	// sharesParse says that there are several stages, and that all have pipeline.StageSpec.Members.
+	sharesParse bool
 }
 
 func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logger) (compiled, error) {
@@ -285,7 +288,8 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 	case err != nil:
 		return compiled{}, errcode.New(errcode.InvalidPipeline, "%s: %w", spec.Name, err)
 	}
-	return compiled{run, tables, all}, nil
+	whole := func(s pipeline.StageSpec) bool { return s.Members == nil }
+	return compiled{run, tables, all, len(stages) > 1 && !slices.ContainsFunc(stages, whole)}, nil
 }
 
 // configureStages completes each stage by what it and the others are known to do.

@@ -119,6 +119,17 @@ func (g generator) stage() metadata.Stage {
 	return s
 }
 
+// stages returns a pipeline, and a copy whose stages have the default limits as limits of their own.
+func (g generator) stages() (stages, limited []metadata.Stage) {
+	for range 2 + g.IntN(3) {
+		s := g.stage()
+		stages = append(stages, s)
+		s.Limits.FuelPerRecord = abi.DefaultFuelPerRecord
+		limited = append(limited, s)
+	}
+	return stages, limited
+}
+
 // object takes its structure from shape, and its strings and numbers from g.
 func (g generator) object(shape generator, depth int) string {
 	space := shape.pick("", "", "", " ", "\n\t")
@@ -244,13 +255,7 @@ func TestNarrowedValuesChangeNoResult(t *testing.T) {
 	cheaper := map[bool]uint64{}
 	for seed := *narrowSeed; seed < *narrowSeed+*narrowPipelines; seed++ {
 		g := generator{rand.New(rand.NewPCG(seed, 0)), seed%3 == 0}
-		var stages, limited []metadata.Stage
-		for range 2 + g.IntN(3) {
-			s := g.stage()
-			stages = append(stages, s)
-			s.Limits.FuelPerRecord = abi.DefaultFuelPerRecord
-			limited = append(limited, s)
-		}
+		stages, limited := g.stages()
 		records := g.records()
 		want, wholeFuel := transcript(t, l, limited, records, out)
 		got, fuel := transcript(t, l, stages, records, out)

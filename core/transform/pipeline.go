@@ -13,6 +13,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/rollout"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
@@ -34,6 +35,7 @@ type Pipeline struct {
 	partitioning *Partitioning // nil outside a derivation
 
 	encodesInput bool // see Spec.encodesInput
+	sharesParse  bool // see compiled
 	timeTraits   streamtime.Traits
 
 	allWrites bool         // see metadata.Pipeline
@@ -46,6 +48,16 @@ type Pipeline struct {
 
 // TimeTraits describes the timestamps that the pipeline writes.
 func (p *Pipeline) TimeTraits() streamtime.Traits { return p.timeTraits }
+
+// partBytes returns the size of the parts in which a produced batch passes the pipeline. Each part that changes is stored as a
+// batch of its own, which would compress less well. A module's random bytes and fuel depend on the parts too, so they are small
+// only for stages whose results depend on neither.
+func (p *Pipeline) partBytes(codec record.Codec) int {
+	if p != nil && p.sharesParse && p.rollout == nil && codec == record.CodecNone {
+		return smallPartBytes
+	}
+	return partBytes
+}
 
 // newPipeline is a pipeline that its owner holds. run is nil when err says why there is none.
 func newPipeline(version uint64, run *pipeline.Pipeline, err error) *Pipeline {

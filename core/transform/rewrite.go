@@ -148,7 +148,7 @@ func (w *Rewriter) rewrite(ctx context.Context, x *Transformer, r *rewriting, b 
 	}
 	x.Begin(r.done.Data, RebuildOptions{MaxBatchBytes: r.Topic.MaxMessageBytes, Span: r.spans(b)})
 	in := Input{Topic: r.Topic.Name, Partition: r.Number, Place: abi.PlaceWrite, Leave: r.leave, MayStay: true, Brief: true}
-	for x.Next() {
+	for size := r.Pipeline.partBytes(x.Codec()); x.next(size); {
 		r.outputs.BeginRun()
 		if err := x.Run(ctx, r.Pipeline, in); err != nil {
 			return codedError(err, "produce to %q: %w", r.Topic.Name, err)

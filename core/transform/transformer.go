@@ -19,6 +19,9 @@ import (
 // and what each stage makes of it is in memory at the same time.
 const partBytes = 4 << 20
 
+// smallPartBytes lets a part stay in the CPU's cache from the first stage to the last; see Pipeline.partBytes.
+const smallPartBytes = 256 << 10
+
 // Input describes the batches that a pipeline is given.
 type Input struct {
 	Topic     string
@@ -98,12 +101,14 @@ func (x *Transformer) Release() {
 }
 
 // Next moves on to the next part of the batch at hand; false behind the last.
-func (x *Transformer) Next() bool {
+func (x *Transformer) Next() bool { return x.next(partBytes) }
+
+func (x *Transformer) next(size int) bool {
 	if n := len(x.pending) - 1; n >= 0 {
 		x.start, x.end, x.pending = x.end, x.pending[n], x.pending[:n]
 		return true
 	}
-	x.start, x.end = x.end, x.decoded.Part(x.end, partBytes)
+	x.start, x.end = x.end, x.decoded.Part(x.end, size)
 	return x.start < x.end
 }
 
