@@ -1,17 +1,19 @@
 package vfs
 
-import "runtime"
-
 // longIOBytes is the size from which a transfer takes much longer than waking a thread.
 const longIOBytes = 256 << 10
 
-// BeforeTransfer is called before a request reads or sends so many bytes.
+// BeforeTransfer is called before a request reads or sends so many bytes; see wakePoller.
+func BeforeTransfer(bytes int64) {
+	if bytes >= longIOBytes {
+		wakePoller()
+	}
+}
+
+// wakePoller precedes a system call that can take long.
 //
 // The thread that finds a ready socket runs its goroutine itself, and the Go runtime wakes no other thread to poll the
 // network. While that thread waits for the disk, all other connections would wait for up to 10 ms, even on idle CPUs.
-// Yielding wakes a thread, which then polls.
-func BeforeTransfer(bytes int64) {
-	if bytes >= longIOBytes {
-		runtime.Gosched()
-	}
-}
+// A new goroutine wakes a thread if a CPU is idle, and that thread then polls. Yielding would do the same, but on busy CPUs
+// it would also put the caller behind all runnable goroutines.
+func wakePoller() { go func() {}() }

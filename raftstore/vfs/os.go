@@ -42,7 +42,10 @@ func (osFS) OpenMapped(name string, flag int, mode fs.FileMode) (*os.File, error
 	return os.OpenFile(name, flag, mode)
 }
 
-func (osFS) CommitMapped(_ string, commit func() error) error { return commit() }
+func (osFS) CommitMapped(_ string, commit func() error) error {
+	wakePoller()
+	return commit()
+}
 
 // osFile adds to os.File what the standard library does not reach. The descriptor is taken out once, as
 // going through os.File.SyscallConn costs allocations with every append. Files of a file system are not
@@ -68,6 +71,11 @@ func (f *osFile) Close() error {
 	defer f.mu.Unlock()
 	f.fd = -1
 	return f.File.Close()
+}
+
+func (f *osFile) Sync() error {
+	wakePoller()
+	return f.File.Sync()
 }
 
 func (f *osFile) Size() (int64, error) {

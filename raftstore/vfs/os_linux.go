@@ -37,7 +37,30 @@ func (f *osFile) DataEnd() (end int64, err error) {
 	return end, err
 }
 
-func (f *osFile) SyncData() error { return f.control("fdatasync", unix.Fdatasync) }
+func (f *osFile) SyncData() error {
+	wakePoller()
+	return f.control("fdatasync", unix.Fdatasync)
+}
+
+// ReadAt first reads what the page cache has, to learn whether it must wait for the disk. The plain read of the rest reports
+// any error, and serves the file systems that refuse RWF_NOWAIT.
+func (f *osFile) ReadAt(p []byte, off int64) (int, error) {
+	cached := 0
+	if off >= 0 { // -1 would mean the file's own position
+		err := f.control("preadv2", func(fd int) (err error) {
+			cached, err = unix.Preadv2(fd, [][]byte{p}, off, unix.RWF_NOWAIT)
+			return err
+		})
+		if err != nil {
+			cached = 0
+		} else if cached == len(p) {
+			return cached, nil
+		}
+	}
+	wakePoller()
+	n, err := f.File.ReadAt(p[cached:], off+int64(cached))
+	return cached + n, err
+}
 
 func (f *osFile) WritevAt(bufs [][]byte, off int64) (int, error) {
 	written, total := 0, totalLen(bufs)

@@ -17,6 +17,7 @@ func (osFS) SyncDir(dir string) error {
 	if err != nil {
 		return err
 	}
+	wakePoller()
 	return errors.Join(d.Sync(), d.Close())
 }
 
