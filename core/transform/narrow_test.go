@@ -94,7 +94,7 @@ func (g generator) condition() string {
 }
 
 func (g generator) stage() metadata.Stage {
-	s := metadata.Stage{Version: 1, Decode: g.avro}
+	s := metadata.Stage{Version: 1, Decode: g.avro && g.IntN(8) > 0} // a stage that does not decode must not take an index for members
 	s.OnError = []abi.OnError{abi.OnErrorSkip, abi.OnErrorDrop, abi.OnErrorDeadLetter, abi.OnErrorReject}[g.IntN(4)]
 	if s.OnError == abi.OnErrorDeadLetter {
 		s.DeadLetterTopic = "dead"

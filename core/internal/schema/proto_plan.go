@@ -31,13 +31,14 @@ type protoStep struct {
 	position   int    // in protoPlan.marshaled; -1 if it is not there
 	key        string // in quotes, with a colon
 	tag        uint64
+	tagBytes   int
 	kind       protoreflect.Kind
 	wire       protowire.Type // of one value
 	oneof      int            // 1 + its index; 0 for none
 	jsonBytes  int            // of one value, apart from the content of strings and bytes
 	message    *protoPlan
 
-	presence, list, packed bool
+	presence, list, packed, isMap bool
 }
 
 func wireType(kind protoreflect.Kind) protowire.Type {
@@ -86,7 +87,7 @@ func (p *protoPlanner) fill(m protoreflect.MessageDescriptor) {
 		if oneof := f.descriptor.ContainingOneof(); oneof != nil && oneof.IsSynthetic() && oneof.Fields().Len() > 1 {
 			plan.supported = false // no compiler writes such a descriptor
 		}
-		if !f.descriptor.IsMap() && f.kind != protoreflect.GroupKind {
+		if !f.isMap && f.kind != protoreflect.GroupKind {
 			plan.marshaled = append(plan.marshaled, f)
 		}
 	}
@@ -106,6 +107,7 @@ func (p *protoPlanner) step(fd protoreflect.FieldDescriptor) protoStep {
 	if f.tag = protowire.EncodeTag(fd.Number(), f.wire); f.packed {
 		f.tag = protowire.EncodeTag(fd.Number(), protowire.BytesType)
 	}
+	f.tagBytes, f.isMap = protowire.SizeVarint(f.tag), fd.IsMap()
 	if oneof := fd.ContainingOneof(); oneof != nil && !oneof.IsSynthetic() {
 		f.oneof = 1 + oneof.Index()
 	}
@@ -152,6 +154,14 @@ func (f *protoStep) read(in []byte, at int) (value uint64, end int) {
 	return 0, -1
 }
 
+// shortText returns the end of a single string of 1 to 127 bytes, and otherwise 0. Most fields are such strings, and need no call.
+func (f *protoStep) shortText(in []byte, at int) (end int) {
+	if f.kind != protoreflect.StringKind || f.list || uint(at) >= uint(len(in)) || in[at]-1 >= 0x7f || int(in[at]) >= len(in)-at {
+		return 0
+	}
+	return at + 1 + int(in[at])
+}
+
 // delimited is protoStep.read for content after its length.
 func delimited(in []byte, at int) (length uint64, end int) {
 	length, size := shortestVarint(in, at)
@@ -173,7 +183,10 @@ func (c *protoChecker) message(plan *protoPlan, in []byte, at, depth int, bounds
 	}
 	oneof, bounded := 0, 0
 	for rest := plan.marshaled; at < len(in); {
-		tag, size := shortestVarint(in, at)
+		tag := uint64(in[at])
+		if tag >= 0x80 {
+			tag, _ = shortestVarint(in, at)
+		}
 		for len(rest) > 0 && rest[0].tag != tag {
 			rest = rest[1:]
 		}
@@ -187,10 +200,14 @@ func (c *protoChecker) message(plan *protoPlan, in []byte, at, depth int, bounds
 		if oneof = f.oneof; !f.list || f.packed {
 			rest = rest[1:]
 		}
-		if f.packed {
-			at = c.packed(f, in, at+size)
-		} else {
-			at = c.value(f, in, at+size, depth)
+		at += f.tagBytes
+		switch end := f.shortText(in, at); {
+		case end > 0 && isASCII(in, at+1, end):
+			at = end
+		case f.packed:
+			at = c.packed(f, in, at)
+		default:
+			at = c.value(f, in, at, depth)
 		}
 		if at < 0 {
 			return false
@@ -251,7 +268,9 @@ func (plan *protoPlan) locate(places []jsondoc.Span, in []byte, at int) []jsondo
 	for _, f := range plan.marshaled {
 		from := at
 		for size > 0 && tag == f.tag {
-			if f.packed {
+			if end := f.shortText(in, at+size); end > 0 {
+				at = end
+			} else if f.packed {
 				_, at = delimited(in, at+size)
 			} else {
 				_, at = f.read(in, at+size)

@@ -130,9 +130,9 @@ func (p *plannedPrinter) member(f *protoStep, in []byte, place jsondoc.Span) err
 
 // values prints a field, which is the end of in.
 func (p *plannedPrinter) values(f *protoStep, in []byte, at int) (err error) {
-	tagBytes := protowire.SizeVarint(f.tag)
+	tagBytes := f.tagBytes
 	switch {
-	case f.descriptor.IsMap():
+	case f.isMap:
 		p.out = append(p.out, "{}"...)
 		return nil
 	case !f.list && at == len(in):
@@ -153,7 +153,11 @@ func (p *plannedPrinter) values(f *protoStep, in []byte, at int) (err error) {
 }
 
 func (p *plannedPrinter) value(f *protoStep, in []byte, at int) (end int, err error) {
-	value, end := f.read(in, at)
+	end = f.shortText(in, at)
+	value := uint64(end - at - 1)
+	if end == 0 {
+		value, end = f.read(in, at)
+	}
 	switch f.kind {
 	case protoreflect.MessageKind:
 		return end, p.object(f.message, in[:end], end-int(value))
@@ -203,7 +207,7 @@ func (s *protoSplicer) field(f *protoStep, in []byte, at int) bool {
 			return true
 		}
 	case f.kind == protoreflect.MessageKind && at < len(in):
-		length, end := delimited(in, at+protowire.SizeVarint(f.tag))
+		length, end := delimited(in, at+f.tagBytes)
 		s.out = protowire.AppendVarint(s.out, f.tag)
 		start := len(s.out)
 		ok := s.object(f.message, in, end-int(length))
