@@ -182,6 +182,9 @@ func (x *exporter) add(s openSegment, w *fileWindow, pos int64, h *frameHeader) 
 	x.out = slices.Grow(appendExportHeader(x.out, h), int(h.payloadLen()))
 	payload := x.out[len(x.out):][:h.payloadLen()]
 	n := copy(payload, w.buf[pos+frameHeaderSize-w.start:w.n])
+	if len(payload) >= exportWindow/4 { // the next payload is probably large too, and reading it ahead would add a copy
+		w.ahead = 0
+	}
 	if n < len(payload) {
 		if err := readFull(s.file, payload[n:], pos+frameHeaderSize+int64(n)); err != nil {
 			return fmt.Errorf("read %s at %d: %w", s.name, pos, err)

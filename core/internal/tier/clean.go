@@ -16,42 +16,77 @@ type Entries struct {
 	Aborted func(record.Batch) bool
 }
 
+func (in Entries) hides(b record.Batch) bool {
+	return b.IsTransactional() && !b.IsControl() && in.Aborted != nil && in.Aborted(b)
+}
+
 // cleaner turns entries into blocks. A block needs no state to be read: it has no aborted or deleted records, and a
 // gap batch for every offset without a record. So its entries can also be restored into a Raft log.
 type cleaner struct {
-	next   int64  // the offset after the last block
-	term   uint64 // of the last entry
-	filter record.Filter
-	data   []byte // of the current entry
+	next    int64  // the offset after the last block
+	term    uint64 // of the last entry
+	filter  record.Filter
+	data    []byte // of the current entry
+	entries []byte // of the current block, if it is rewritten
 }
 
-// block appends the entries from c.next on to dst. If there are none, it spans the offsets up to end with a gap.
-func (c *cleaner) block(dst []byte, in Entries, end int64) ([]byte, error) {
-	had := len(dst)
+// block returns the entries from c.next on. If there are none, it spans the offsets up to end with a gap. The result is in.Data, or
+// is valid until the next call.
+func (c *cleaner) block(in Entries, end int64) ([]byte, error) {
+	if c.skipClean(in) {
+		return in.Data, nil
+	}
+	return c.rewrite(in, end)
+}
+
+// skipClean reports whether the entries are a block as they are, and then moves behind them.
+func (c *cleaner) skipClean(in Entries) bool {
+	next, term := c.next, c.term
+	for e, err := range log.ExportedEntries(in.Data) {
+		if err != nil || e.BaseOffset != next {
+			return false
+		}
+		for b, err := range record.All(e.Data) {
+			if err != nil || b.BaseOffset() != next || b.NextOffset() <= next || in.hides(b) {
+				return false
+			}
+			next = b.NextOffset()
+		}
+		if term = e.Term; next != e.NextOffset {
+			return false
+		}
+	}
+	c.next, c.term = next, term
+	return len(in.Data) > 0
+}
+
+// rewrite is block for any entries.
+func (c *cleaner) rewrite(in Entries, end int64) (_ []byte, err error) {
+	c.entries = c.entries[:0]
 	for e, err := range log.ExportedEntries(in.Data) {
 		if err == nil && e.NextOffset > c.next {
-			dst, err = c.entry(dst, e, in)
+			err = c.entry(e, in)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	if len(dst) > had {
-		return dst, nil
+	if len(c.entries) == 0 {
+		err = c.entry(log.Exported{BaseOffset: end, NextOffset: end, Term: c.term, AppendedAt: noTime}, in)
 	}
-	return c.entry(dst, log.Exported{BaseOffset: end, NextOffset: end, Term: c.term, AppendedAt: noTime}, in)
+	return c.entries, err
 }
 
-func (c *cleaner) entry(dst []byte, e log.Exported, in Entries) ([]byte, error) {
+func (c *cleaner) entry(e log.Exported, in Entries) error {
 	if e.BaseOffset > max(c.next, in.CompactedEnd) {
-		return nil, fmt.Errorf("the log has no entry for offsets %d to %d", c.next, e.BaseOffset-1)
+		return fmt.Errorf("the log has no entry for offsets %d to %d", c.next, e.BaseOffset-1)
 	}
 	c.data, c.term, e.BaseOffset = c.data[:0], e.Term, c.next
 	for b, err := range record.All(e.Data) {
 		if err != nil {
-			return nil, fmt.Errorf("offset %d: %w", c.next, err)
+			return fmt.Errorf("offset %d: %w", c.next, err)
 		}
-		if b.NextOffset() <= c.next || b.IsTransactional() && !b.IsControl() && in.Aborted != nil && in.Aborted(b) {
+		if b.NextOffset() <= c.next || in.hides(b) {
 			continue
 		}
 		if b.BaseOffset() >= c.next {
@@ -63,7 +98,8 @@ func (c *cleaner) entry(dst []byte, e log.Exported, in Entries) ([]byte, error) 
 	}
 	c.fill(e.NextOffset)
 	e.Data = c.data
-	return log.AppendExported(dst, e), nil
+	c.entries = log.AppendExported(c.entries, e)
+	return nil
 }
 
 // appendRest appends a batch without its records before c.next, and reports whether any are left. A batch that cannot

@@ -221,7 +221,7 @@ func (t *Task) upload(ctx context.Context, cluster Cluster) (more bool, _ error)
 		if s.UploadEnd <= s.uploadStart() {
 			return Change{}, false, nil
 		}
-		var in Entries
+		in := Entries{Data: make([]byte, 0, min(s.LagBytes, BlockBytes*3/2))} // growing it would copy the first block several times
 		c, err := w.Append(ctx, func(_ context.Context, offset int64) (_ Entries, err error) {
 			in, err = t.replica.Export(in.Data[:0], offset, s.UploadEnd)
 			return in, err

@@ -181,10 +181,12 @@ func TestBlocksHaveABatchForEveryOffset(t *testing.T) {
 	sparse.BaseOffset, sparse.NextOffset = 4, 7
 	in := Entries{Data: log.AppendExported(log.AppendExported(nil, h.entry(2)), sparse), CompactedEnd: 9}
 	c := cleaner{term: 1}
-	block, err := c.block(nil, in, 9)
-	check(t, err)
-	block, err = c.block(block, Entries{CompactedEnd: 9}, 9)
-	check(t, err)
+	var block []byte
+	for _, in := range []Entries{in, {CompactedEnd: 9}} {
+		entries, err := c.block(in, 9)
+		check(t, err)
+		block = append(block, entries...)
+	}
 	var spans []string
 	check(t, eachBatch(block, 0, func(b record.Batch) bool {
 		spans = append(spans, fmt.Sprint(b.BaseOffset(), b.NextOffset(), b.IsGap()))
@@ -194,7 +196,7 @@ func TestBlocksHaveABatchForEveryOffset(t *testing.T) {
 		t.Errorf("batches %q; want %q", spans, want)
 	}
 	for _, in := range []Entries{{Data: in.Data}, {}} {
-		if _, err := new(cleaner).block(nil, in, 9); err == nil {
+		if _, err := new(cleaner).block(in, 9); err == nil {
 			t.Error("a hole in a log that is not compacted became a gap")
 		}
 	}

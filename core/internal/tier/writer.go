@@ -147,11 +147,11 @@ type object struct {
 	limited bool // it may end before end
 	cleaner cleaner
 
-	buffer, unread []byte
-	size           int64
-	blocks         []Extent
-	epochs         []Epoch
-	extent         Extent // set with the index
+	unread []byte
+	size   int64
+	blocks []Extent
+	epochs []Epoch
+	extent Extent // set with the index
 }
 
 func (w Writer) newObject(source Source, start, end int64) *object {
@@ -188,10 +188,11 @@ func (o *object) addBlock(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if o.buffer, err = o.cleaner.block(o.buffer[:0], in, o.end); err != nil {
+	entries, err := o.cleaner.block(in, o.end)
+	if err != nil {
 		return err
 	}
-	for e, err := range log.ExportedEntries(o.buffer) {
+	for e, err := range log.ExportedEntries(entries) {
 		if err != nil {
 			return err
 		}
@@ -205,9 +206,9 @@ func (o *object) addBlock(ctx context.Context) error {
 			}
 		}
 	}
-	block.To, block.Bytes = o.cleaner.next, int64(len(o.buffer))
-	o.blocks = append(o.blocks, block.locatedAt(o.id, o.size, o.buffer))
-	o.unread, o.size = o.buffer, o.size+block.Bytes
+	block.To, block.Bytes = o.cleaner.next, int64(len(entries))
+	o.blocks = append(o.blocks, block.locatedAt(o.id, o.size, entries))
+	o.unread, o.size = entries, o.size+block.Bytes
 	return nil
 }
 
