@@ -94,7 +94,7 @@ func (g generator) condition() string {
 }
 
 func (g generator) stage() metadata.Stage {
-	s := metadata.Stage{Version: 1, Decode: g.avro && g.IntN(8) > 0} // a stage that does not decode must not take an index for members
+	s := metadata.Stage{Version: 1, Decode: g.avro}
 	s.OnError = []abi.OnError{abi.OnErrorSkip, abi.OnErrorDrop, abi.OnErrorDeadLetter, abi.OnErrorReject}[g.IntN(4)]
 	if s.OnError == abi.OnErrorDeadLetter {
 		s.DeadLetterTopic = "dead"
@@ -270,6 +270,20 @@ func TestNarrowedValuesChangeNoResult(t *testing.T) {
 	}
 	if least := *narrowPipelines / 8; cheaper[false] < least || cheaper[true] < least {
 		t.Errorf("only %d JSON and %d Avro pipelines used less fuel", cheaper[false], cheaper[true])
+	}
+}
+
+func TestPlainStagesAfterADecodingOneGetTheWholeValue(t *testing.T) {
+	filter := metadata.Stage{Module: "filter", Version: 1, Config: []byte(`{"keep":"value.kind exists","on_invalid":"keep"}`)}
+	stages := []metadata.Stage{filter, filter, filter}
+	stages[0].Decode = true
+	value := generator{Rand: rand.New(rand.NewPCG(1, 1))}.avroRecord([]byte{0, 0, 0, 0, 2})
+	p := pluginLoader(t).Load(t.Context(), Spec{Name: "orders", Topic: "orders", Place: abi.PlaceWrite, Stages: stages})
+	defer p.Release()
+	var out pipeline.Result
+	err := p.Run(t.Context(), pipeline.Input{Place: abi.PlaceWrite, BaseOffset: -1, Records: []record.Record{{Value: value}}}, &out)
+	if err != nil || !out.Unchanged() {
+		t.Errorf("the verdicts are %+v: %v", out.Verdicts, err)
 	}
 }
 

@@ -270,25 +270,23 @@ func (r *run) encode(i int, made *record.Record, routed bool) error {
 			return nil
 		}
 	}
-	return r.encodeValue(i, made, original)
-}
-
-func (r *run) encodeValue(i int, made *record.Record, original []byte) (err error) {
-	d, n := &r.out.decoding, &r.out.narrowing
-	var value []byte
-	var index []int32
-	if d.indexer == nil {
-		value, err = d.codec.Encode(made.Value, original)
-	} else {
-		value, index, err = d.indexer.EncodeIndexed(made.Value, original, n.indexOf(i, original))
-	}
+	value, index, err := d.encodeValue(&r.out.narrowing, i, made.Value, original)
 	if err != nil {
 		return r.noteAbort(fmt.Errorf("output: %w", err))
 	}
 	if made.Value, err = r.keepEncoded(value); err == nil && !r.last {
-		n.keepIndex(i, made.Value, index)
+		r.out.narrowing.keepIndex(i, made.Value, index)
 	}
 	return err
+}
+
+// encodeValue converts a value that the module made from the stage's record i. The index may be nil.
+func (d *decoding) encodeValue(n *narrowing, i int, made, original []byte) (value []byte, index []int32, err error) {
+	if d.indexer != nil {
+		return d.indexer.EncodeIndexed(made, original, n.indexOf(i, original))
+	}
+	value, err = d.codec.Encode(made, original)
+	return value, nil, err
 }
 
 // keepEncoded copies a result of the codec and counts it at once. Default values can make the results of one call far
