@@ -14,7 +14,7 @@ type ascent struct {
 	count       int
 }
 
-// get is Base.Get.
+// get is Base.Get, but the value is valid only until the next call.
 func (a *ascent) get(base Base, key []byte) (value []byte, err error) {
 	if _, kind, _ := split(key); kind != kindValue {
 		return base.Get(key)

@@ -26,13 +26,13 @@ func (r *readAhead) search(key []byte) (int, bool) {
 	return slices.BinarySearchFunc(r.entries, key, func(e baseEntry, key []byte) int { return bytes.Compare(e.key, key) })
 }
 
-// get returns the base's value if the key is in the range that was read.
+// get returns the base's value if the key is in the range that was read. The value is valid until the next load.
 func (r *readAhead) get(key []byte) (value []byte, known bool) {
 	if string(key) < r.from || string(key) >= r.to {
 		return nil, false
 	}
 	if at, found := r.search(key); found {
-		value = bytes.Clone(r.entries[at].value)
+		value = r.entries[at].value
 	}
 	return value, true
 }

@@ -44,9 +44,7 @@ func (t *Table) Stage(name string) *Stage {
 
 // Begin starts a call for a record or a timer, and advances stream time to its timestamp.
 func (s *Stage) Begin(timestamp int64) {
-	point, freed := s.table.undo.beginCall()
-	s.table.held -= freed
-	s.begun, s.mark, s.written = s.clock, point, 0
+	s.begun, s.mark, s.written = s.clock, s.table.undo.beginCall(&s.table.entries), 0
 	s.time, s.recordTime, s.readTime, s.usedExpiry = max(s.time, timestamp), unknown, false, false
 }
 
@@ -97,9 +95,10 @@ func (s *Stage) timerKey(key []byte, at int64) []byte {
 	return s.key
 }
 
-func (s *Stage) set(key, value []byte) {
-	s.written += len(key) + len(value)
-	s.table.set(key, value)
+// set stores the bytes of head and body. Without any, it deletes.
+func (s *Stage) set(key, head, body []byte) {
+	s.written += len(key) + len(head) + len(body)
+	s.table.setBlock(key, s.table.entries.add(head, body))
 }
 
 func (s *Stage) live(stored []byte) bool {
@@ -108,7 +107,7 @@ func (s *Stage) live(stored []byte) bool {
 	return expires == never || expires > s.now()
 }
 
-// Get returns a value unless it has expired. The value is valid until the next Begin.
+// Get returns a value unless it has expired. The value is valid until the next Begin, Undo or Commit.
 func (s *Stage) Get(key []byte) (value []byte, found bool) {
 	stored := s.table.get(s.valueKey(key))
 	if stored == nil || !s.live(stored) {
@@ -125,11 +124,12 @@ func (s *Stage) Put(key, value []byte, ttl int64) {
 	if expires <= s.now() { // no ttl, or an overflow
 		expires = never
 	}
-	s.set(s.valueKey(key), appendValue(s.table.undo.spares.take(1+timeBytes+len(value)), value, expires))
+	var head [1 + timeBytes]byte
+	s.set(s.valueKey(key), appendValue(head[:0], nil, expires), value)
 }
 
 // Delete removes a value, if there is one.
-func (s *Stage) Delete(key []byte) { s.set(s.valueKey(key), nil) }
+func (s *Stage) Delete(key []byte) { s.set(s.valueKey(key), nil, nil) }
 
 // First returns the first entry with from <= key < to. An empty to means no upper bound. See Get for the value.
 func (s *Stage) First(from, to []byte) (key, value []byte, found bool) {
@@ -156,14 +156,14 @@ var timerValue = []byte{0}
 // SetTimer adds a timer, unless one with this key and time exists.
 func (s *Stage) SetTimer(key []byte, at int64) {
 	stored := s.timerKey(key, at)
-	s.set(stored, timerValue)
+	s.set(stored, timerValue, nil)
 	if string(stored) < s.timerFrom {
 		s.timerFrom, s.timerAt = string(stored), at
 	}
 }
 
 // DeleteTimer removes a timer, if there is one.
-func (s *Stage) DeleteTimer(key []byte, at int64) { s.set(s.timerKey(key, at), nil) }
+func (s *Stage) DeleteTimer(key []byte, at int64) { s.set(s.timerKey(key, at), nil, nil) }
 
 // PopTimer removes the first timer, by time and then by key, if stream time has reached it.
 func (s *Stage) PopTimer() (key []byte, at int64, due bool) {

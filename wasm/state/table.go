@@ -5,6 +5,7 @@ package state
 import (
 	"bytes"
 	"iter"
+	"math"
 )
 
 // Base is the content of the last checkpoint.
@@ -24,37 +25,23 @@ type Usage struct {
 }
 
 const (
-	// entryBytes is about the memory that an entry takes besides its key and value.
-	entryBytes = 128
 	// CheckpointBytes is the size of the changed keys and values at which a table is full.
 	CheckpointBytes = 8 << 20
 	defaultLimit    = 32 << 20
 )
-
-// entry is a key that was read or changed recently.
-type entry struct {
-	key    string
-	value  []byte // nil: absent
-	kind   byte
-	dirty  bool
-	stored bool // the base has a value
-	logged int  // the index of its latest change in the undo log, unless another entry is there
-}
 
 // Table is the state of all stages of a pipeline in one source partition. Not safe for concurrent use.
 type Table struct {
 	base    Base // nil: empty
 	err     error
 	usage   Usage
-	entries map[string]*entry
-	last    *entry // of the last lookup: a write usually follows a read of the same key
-	held    int    // memory of entries and undo
-	limit   int    // of held
+	entries entrySet
+	limit   int // of Held
 	// complete says that the base was empty at first and no value has been evicted, so that a key without an entry is absent.
 	complete bool
 
-	changed int // bytes of the keys and values of dirty
-	dirty   []*entry
+	changed int       // bytes of the keys and values of dirty
+	dirty   []entryID // may also have entries that were removed since
 	undo    undoLog
 
 	values, timers order
@@ -67,8 +54,9 @@ type Table struct {
 // NewTable returns a table without changes. A nil base makes a temporary table.
 func NewTable(base Base, usage Usage) *Table {
 	t := &Table{
-		base: base, usage: usage, complete: base == nil || usage.Keys == 0, limit: defaultLimit, entries: map[string]*entry{}, stages: map[string]*Stage{},
-		values: order{kind: kindValue, sorted: newIndex()}, timers: order{kind: kindTimer, sorted: newIndex(), ahead: readAhead{eager: true}},
+		base: base, usage: usage, complete: base == nil || usage.Keys == 0, limit: defaultLimit, stages: map[string]*Stage{},
+		values: order{kind: kindValue, list: inPendingValues, sorted: newIndex()},
+		timers: order{kind: kindTimer, list: inPendingTimers, sorted: newIndex(), ahead: readAhead{eager: true}},
 	}
 	if t.complete && base != nil {
 		t.fail(base.Scan("", "\xff", func(_, _ []byte) bool {
@@ -86,13 +74,13 @@ func (t *Table) Err() error { return t.err }
 func (t *Table) Usage() Usage { return t.usage }
 
 // Held is about the memory that the table takes.
-func (t *Table) Held() int { return t.held }
+func (t *Table) Held() int { return t.entries.heldBytes() }
 
 // SetLimit sets the memory at which the table is full.
 func (t *Table) SetLimit(bytes int) { t.limit = bytes }
 
 // Full reports that a checkpoint is due. A full table still accepts changes.
-func (t *Table) Full() bool { return t.held >= t.limit || t.changed >= CheckpointBytes }
+func (t *Table) Full() bool { return t.Held() >= t.limit || t.changed >= CheckpointBytes }
 
 func (t *Table) fail(err error) {
 	if t.err == nil {
@@ -100,7 +88,7 @@ func (t *Table) fail(err error) {
 	}
 }
 
-// read returns the value of a key without an entry, and does not keep it in memory.
+// read returns the value of a key without an entry, and does not keep it in memory. The value is valid until the next read.
 func (t *Table) read(key []byte) []byte {
 	if t.complete {
 		return nil
@@ -115,69 +103,75 @@ func (t *Table) read(key []byte) []byte {
 	return value
 }
 
-func (t *Table) find(key []byte) *entry {
-	if t.last == nil || t.last.key != string(key) {
-		t.last = t.entries[string(key)]
-	}
-	return t.last
-}
-
 func (t *Table) get(key []byte) []byte {
-	if e := t.find(key); e != nil {
-		return e.value
-	}
-	if t.complete {
+	id := t.entries.find(key)
+	switch {
+	case id != 0:
+	case t.complete:
 		return nil
+	case t.Held() < t.limit+CheckpointBytes: // unlike changes, reads have no limit per call
+		id = t.entries.insert(key, t.read(key))
+	default:
+		return bytes.Clone(t.read(key))
 	}
-	value := t.read(key)
-	if t.held < t.limit+CheckpointBytes { // unlike changes, reads have no limit per call
-		t.keep(key, value)
-	}
-	return value
+	return t.entries.bytes(t.entries.at(id).value)
 }
 
-func (t *Table) keep(key, value []byte) *entry {
-	_, kind, _ := split(key)
-	e := &entry{key: string(key), value: value, kind: kind, stored: value != nil}
-	t.entries[e.key], t.last = e, e
-	t.held += entryBytes + len(key) + len(value)
-	return e
-}
+// set copies value. A nil value deletes.
+func (t *Table) set(key, value []byte) { t.setBlock(key, t.entries.add(value, nil)) }
 
-// set takes ownership of value. A nil value deletes.
-func (t *Table) set(key, value []byte) {
-	e := t.find(key)
-	if e == nil && (value != nil || !t.complete) {
-		e = t.keep(key, t.read(key))
+func (t *Table) setBlock(key []byte, value block) {
+	id := t.entries.find(key)
+	if id == 0 && (value.present() || !t.complete) {
+		id = t.entries.insert(key, t.read(key))
 	}
-	if e == nil || value == nil && e.value == nil {
+	if id == 0 {
+		return
+	}
+	e := t.entries.at(id)
+	if !value.present() && !e.value.present() {
 		return
 	}
 	if !e.dirty {
-		e.dirty, t.dirty = true, append(t.dirty, e)
-		t.changed += len(key) + len(e.value)
+		e.dirty, t.changed = true, t.changed+len(key)+int(e.value.size)
+		e.join(inChanges, &t.dirty, id)
 	}
-	t.undo.changes = append(t.undo.changes, change{e, e.value})
-	t.held += len(value)
-	t.replace(e, value)
+	t.undo.changes = append(t.undo.changes, change{id, e.value})
+	t.replace(id, value)
 }
 
-func (t *Table) replace(e *entry, value []byte) {
+// replace does not release the old value.
+func (t *Table) replace(id entryID, value block) {
+	e := t.entries.at(id)
 	t.count(e, -1)
-	t.changed += len(value) - len(e.value)
+	t.changed += int(value.size) - int(e.value.size)
 	e.value = value
 	t.count(e, 1)
+	if o := t.orderOf(e); o != nil && value.present() {
+		o.note(id, e)
+	}
 }
 
 func (t *Table) count(e *entry, sign int64) {
-	if e.value == nil {
+	if !e.value.present() {
 		return
 	}
 	t.usage.Keys += sign
-	t.usage.Bytes += sign * int64(len(e.key)+len(e.value))
-	if e.kind == kindValue && e.value[0] == expiring {
+	t.usage.Bytes += sign * int64(e.key.size+e.value.size)
+	if e.kind == kindValue && t.entries.bytes(e.value)[0] == expiring {
 		t.usage.Expiring += sign
 	}
+}
+
+// orderOf returns nil for an entry that no scan finds.
+func (t *Table) orderOf(e *entry) *order {
+	switch e.kind {
+	case kindValue:
+		return &t.values
+	case kindTimer:
+		return &t.timers
+	}
+	return nil
 }
 
 // first returns the first entry with from <= key < to whose value is accepted. The value is nil if there is none.
@@ -185,26 +179,28 @@ func (t *Table) first(o *order, from, to string, accept func(value []byte) bool)
 	if from >= to {
 		return "", nil
 	}
-	o.update(t.dirty)
 	end := to
-	if e := o.sorted.first(from, to, accept); e != nil {
-		key, value, to = e.key, e.value, e.key
+	if id := o.first(&t.entries, from, to, accept); id != 0 {
+		e := t.entries.at(id)
+		key, value = string(t.entries.bytes(e.key)), t.entries.bytes(e.value)
+		to = key
 	}
 	if t.base == nil || from == to {
 		return key, value
 	}
 	t.fail(o.ahead.scan(t.base, from, to, end, func(k, v []byte) bool {
-		switch e := t.find(k); {
-		case e != nil && e.dirty || !accept(v):
+		if t.isDirty(k) || !accept(v) {
 			return true
-		case e != nil && e.value != nil:
-			key, value = e.key, e.value
-		default:
-			key, value = string(k), bytes.Clone(v)
 		}
+		key, value = string(k), bytes.Clone(v)
 		return false
 	}))
 	return key, value
+}
+
+func (t *Table) isDirty(key []byte) bool {
+	id := t.entries.find(key)
+	return id != 0 && t.entries.at(id).dirty
 }
 
 // Mark returns a point that Rollback can return to, until Commit.
@@ -222,7 +218,7 @@ func (t *Table) Rollback(mark int) {
 func (t *Table) revert(mark int) {
 	for i := len(t.undo.changes) - 1; i >= mark; i-- {
 		c := t.undo.changes[i]
-		t.held -= len(c.entry.value)
+		t.entries.release(t.entries.at(c.entry).value)
 		t.replace(c.entry, c.before)
 	}
 	t.undo.truncate(mark)
@@ -231,61 +227,66 @@ func (t *Table) revert(mark int) {
 // Commit makes the changes so far irreversible.
 func (t *Table) Commit() {
 	for _, c := range t.undo.changes {
-		t.held -= len(c.before)
+		t.entries.release(c.before)
+		e := t.entries.at(c.entry)
+		if !e.dirty || e.stored || e.value.present() {
+			continue
+		}
+		if e.sorted {
+			t.orderOf(e).sorted.remove(t.entries.bytes(e.key))
+		}
+		t.changed -= int(e.key.size)
+		t.entries.remove(c.entry) // it was created and deleted since the last checkpoint
 	}
 	t.undo.truncate(0)
 }
 
 // Changes yields the stored keys that were changed since the last checkpoint, with nil for those that are deleted.
-// It omits a key that was created and deleted since then. The table never modifies a committed value.
+// It omits a key that was created and deleted since then.
 func (t *Table) Changes() iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
-		for _, e := range t.dirty {
-			if (e.stored || e.value != nil) && !yield(e.key, e.value) {
+		for key, value := range t.BorrowChanges() {
+			if !yield(string(key), bytes.Clone(value)) {
 				return
 			}
 		}
 	}
 }
 
-// Changed is the number of Changes, including the omitted ones.
+// BorrowChanges is Changes without copies. The bytes must not be modified, and are valid until the table changes.
+func (t *Table) BorrowChanges() iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		for _, id := range t.dirty {
+			e := t.entries.at(id)
+			if e.dirty && (e.stored || e.value.present()) && !yield(t.entries.bytes(e.key), t.entries.bytes(e.value)) {
+				return
+			}
+		}
+	}
+}
+
+// Changed is at least the number of Changes. It is 0 only if no key was changed since the last checkpoint.
 func (t *Table) Changed() int { return len(t.dirty) }
 
 // Checkpointed ends the changes, which the base must now contain. The values stay in memory unless the table is
 // nearly full.
 func (t *Table) Checkpointed() {
 	t.Commit()
-	for _, e := range t.dirty {
-		e.dirty, e.stored = false, e.value != nil
-		if !e.stored {
-			t.forget(e)
-		}
-	}
-	if t.held >= t.limit/4*3 {
-		t.evict(0, func(e *entry) bool { return e.value == nil }) // the base answers for most absent keys from its filter
-		t.evict(t.limit/2, func(*entry) bool { return true })
-	}
-	t.dirty, t.changed, t.undo = nil, 0, undoLog{}
 	t.values.reset()
 	t.timers.reset()
-	t.reads = ascent{}
-}
-
-func (t *Table) forget(e *entry) {
-	delete(t.entries, e.key)
-	t.held, t.last = t.held-entryBytes-len(e.key)-len(e.value), nil
-	t.complete = t.complete && (e.value == nil || t.base == nil)
-}
-
-// evict forgets the chosen entries, in random order, until the table holds at most size bytes. None may be dirty.
-func (t *Table) evict(size int, chosen func(*entry) bool) {
-	for _, e := range t.entries {
-		if t.held <= size {
-			return
+	for _, id := range t.dirty {
+		e := t.entries.at(id)
+		deleted := e.dirty && !e.value.present()
+		if e.dirty, e.stored, e.sorted, e.lists = false, e.value.present(), false, 0; deleted {
+			t.entries.remove(id)
 		}
-		if chosen(e) {
-			t.forget(e)
-		}
+	}
+	t.dirty, t.changed, t.undo, t.reads = nil, 0, undoLog{}, ascent{}
+	switch used, held := t.entries.usedBytes(), t.Held(); {
+	case used >= t.limit/4*3:
+		t.complete = (t.entries.compact(t.limit/2) || t.base == nil) && t.complete
+	case held >= t.limit || held > 4*used+maxChunkBytes:
+		t.entries.compact(math.MaxInt)
 	}
 }
 
@@ -298,7 +299,7 @@ func (t *Table) Sweep(entries, maxHeld int) {
 	from := t.swept
 	t.swept = ""
 	t.fail(t.base.Scan(from, "\xff", func(key, value []byte) bool {
-		if entries--; entries < 0 || t.held >= maxHeld {
+		if entries--; entries < 0 || t.Held() >= maxHeld {
 			t.swept = string(key)
 			return false
 		}
@@ -306,12 +307,11 @@ func (t *Table) Sweep(entries, maxHeld int) {
 		if kind != kindValue || value[0] != expiring {
 			return true
 		}
-		e := t.entries[string(key)]
-		if e != nil && e.dirty || t.Stage(string(stage)).live(value) {
+		if t.isDirty(key) || t.Stage(string(stage)).live(value) {
 			return true
 		}
-		if e == nil {
-			t.keep(key, bytes.Clone(value))
+		if t.entries.find(key) == 0 {
+			t.entries.insert(key, value)
 		}
 		t.set(key, nil)
 		return true

@@ -56,17 +56,3 @@ func TestRewritingAValueHoldsLittleMemory(t *testing.T) {
 		t.Errorf("%v allocations per call; the table holds %d bytes", allocations, table.Held())
 	}
 }
-
-func TestSparesHaveRoomAndWasteLittle(t *testing.T) {
-	var s spares
-	for size := 1; size < 2<<20; size += 1 + size/100 {
-		value := s.take(size)
-		if len(value) != 0 || cap(value) < size || cap(value) > size+size/4 {
-			t.Fatalf("%d bytes get a length of %d and a capacity of %d", size, len(value), cap(value))
-		}
-		s.add(value[:size])
-		if s.bytes > maxSpareBytes+cap(value) {
-			t.Fatalf("after a value of %d bytes, the spares hold %d", size, s.bytes)
-		}
-	}
-}

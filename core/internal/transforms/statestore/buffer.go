@@ -1,104 +1,169 @@
 package statestore
 
 import (
-	"strings"
-
-	"github.com/RaduBerinde/btreemap"
+	"bytes"
+	"slices"
+	"sort"
+	"sync/atomic"
 )
 
 // bufferedBytes is about the memory that a buffered change takes besides its key and value.
-const bufferedBytes = 80
+const bufferedBytes = 52
 
-// change gives a key a value, which is never modified. A nil value deletes the key.
-type change struct {
-	key   string
-	value []byte
+// change gives a key a value. A nil value deletes the key.
+type change struct{ key, value []byte }
+
+func sizeOf(changes []change) (size int64) {
+	for _, c := range changes {
+		size += int64(bufferedBytes + len(c.key) + len(c.value))
+	}
+	return size
 }
 
-func (c change) bytes() int64 { return int64(bufferedBytes + len(c.key) + cap(c.value)) }
+// run is an immutable list of changes in key order.
+type run struct {
+	changes []change
+	keys    *filter
+	size    int64
+}
 
-// buffer holds the changes of checkpoints that the database does not have yet. Unlike Pebble's memtable, it keeps only the last
+// newRun copies sorted changes, so that their bytes are one allocation.
+func newRun(changes []change) run {
+	r := run{changes: make([]change, len(changes)), size: sizeOf(changes)}
+	r.keys = &filter{words: make([]atomic.Uint64, 1+len(changes)*2*filterBitsPerKey/64)}
+	data := make([]byte, 0, r.size-int64(bufferedBytes*len(changes)))
+	keep := func(b []byte) []byte {
+		if b == nil {
+			return nil
+		}
+		data = append(data, b...)
+		return slices.Clip(data[len(data)-len(b):])
+	}
+	for i, c := range changes {
+		r.changes[i] = change{keep(c.key), keep(c.value)}
+		r.keys.add(c.key)
+	}
+	return r
+}
+
+// search returns the index of the first change that is not before a key.
+func (r run) search(key string) int {
+	return sort.Search(len(r.changes), func(i int) bool { return string(r.changes[i].key) >= key })
+}
+
+// buffer holds the changes of checkpoints that the database does not have yet. Unlike Pebble's memtable, a full one keeps only the last
 // value of a key, and nothing of a key that was added and deleted. The state of windows and joins thus rarely reaches the disk.
 //
-// A buffer is immutable. It is an interface for the same reason as database.
-type buffer interface {
-	get(key string) (value []byte, found bool)
-	// scan visits the changes from a key on in order, until visit returns false.
-	scan(from string, visit func(key string, value []byte) bool)
-	// with returns a buffer with further changes. It keeps a deletion only if the database may have its key.
-	with(changes []change, mayBeStored func(key string) bool) buffer
-	bytes() int64
+// A buffer is immutable. Its runs are in the order of their age, and each is more than twice as large as the next.
+type buffer []run
+
+func (b buffer) bytes() (size int64) {
+	for _, r := range b {
+		size += r.size
+	}
+	return size
 }
 
-type treeBuffer struct {
-	tree *btreemap.BTreeMap[string, []byte]
-	size int64
-}
-
-func newBuffer() *buffer {
-	return new(buffer(treeBuffer{tree: btreemap.New[string, []byte](16, strings.Compare)}))
-}
-
-func (b treeBuffer) bytes() int64 { return b.size }
-
-func (b treeBuffer) get(key string) ([]byte, bool) {
-	_, value, found := b.tree.Get(key)
-	return value, found
-}
-
-func (b treeBuffer) scan(from string, visit func(string, []byte) bool) {
-	b.tree.AscendFunc(btreemap.GE(from), btreemap.Max[string](), visit)
-}
-
-func (b treeBuffer) with(changes []change, mayBeStored func(string) bool) buffer {
-	b.tree = b.tree.Clone() // copies nodes on write
-	for _, c := range changes {
-		var old change
-		var found bool
-		if c.value == nil && !mayBeStored(c.key) {
-			old.key, old.value, found = b.tree.Delete(c.key)
-		} else {
-			old.key, old.value, found = b.tree.ReplaceOrInsert(c.key, c.value)
-			b.size += c.bytes()
+func (b buffer) get(key []byte) (value []byte, found bool) {
+	for _, r := range slices.Backward(b) {
+		if !r.keys.mayHave(key) {
+			continue
 		}
-		if found {
-			b.size -= old.bytes()
+		if at, found := slices.BinarySearchFunc(r.changes, change{key: key}, byKey); found {
+			return r.changes[at].value, true
 		}
 	}
-	return b
+	return nil, false
+}
+
+func byKey(a, b change) int { return bytes.Compare(a.key, b.key) }
+
+// with returns a buffer with copies of further changes, which it sorts. They are merged with the runs that are not much larger, or
+// with all. A deletion is kept only if an older run or the database may have its key.
+func (b buffer) with(changes []change, all bool, mayBeStored func(key []byte) bool) buffer {
+	slices.SortFunc(changes, byKey)
+	n, count := len(b), len(changes)
+	for size := sizeOf(changes); n > 0 && (all || b[n-1].size <= 2*size); n-- {
+		size, count = size+b[n-1].size, count+len(b[n-1].changes)
+	}
+	older, merged := slices.Clip(b[:n]), make([]change, 0, count)
+	for rest := append(b[n:].cursor(), changes); rest.first() != nil; {
+		c := rest.take()
+		if c.value != nil || mayBeStored(c.key) || slices.ContainsFunc(older, func(r run) bool { return r.keys.mayHave(c.key) }) {
+			merged = append(merged, c)
+		}
+	}
+	if len(merged) == 0 {
+		return slices.Clone(older) // the array of b refers to the merged runs
+	}
+	return append(older, newRun(merged))
+}
+
+// cursor has the remaining changes of several runs, the oldest first.
+type cursor [][]change
+
+func (b buffer) cursor() cursor {
+	c := make(cursor, len(b), len(b)+1)
+	for i, r := range b {
+		c[i] = r.changes
+	}
+	return c
+}
+
+// between returns the changes with from <= key < to.
+func (b buffer) between(from, to string) cursor {
+	c := b.cursor()
+	for i, r := range b {
+		start := r.search(from)
+		c[i] = r.changes[start:max(start, r.search(to))]
+	}
+	return c
+}
+
+// first returns the latest change of the first key, or nil.
+func (c cursor) first() (first *change) {
+	for _, rest := range c {
+		if len(rest) > 0 && (first == nil || bytes.Compare(rest[0].key, first.key) <= 0) {
+			first = &rest[0]
+		}
+	}
+	return first
+}
+
+// take removes all changes of the first key, and returns the latest.
+func (c cursor) take() change {
+	first := c.first()
+	for i, rest := range c {
+		if len(rest) > 0 && (&rest[0] == first || bytes.Equal(rest[0].key, first.key)) {
+			c[i] = rest[1:]
+		}
+	}
+	return *first
 }
 
 // mergedScan adds the changes of a buffer to a scan of the database.
 type mergedScan struct {
-	buffer   buffer
-	from, to string // the range of the changes that are still to be visited
-	visit    func(key, value []byte) bool
-	stopped  bool
-	key      []byte
+	changes cursor
+	visit   func(key, value []byte) bool
+	stopped bool
 }
 
-// stored visits the changes up to an entry of the database, and the entry unless a change replaces it.
+// stored visits the changes before an entry of the database, and the entry unless a change replaces it.
 func (m *mergedScan) stored(key, value []byte) bool {
-	if m.from <= string(key) {
-		m.visitBefore(string(key))
-	}
-	if !m.stopped && m.from != string(key) {
+	m.visitBefore(key)
+	if next := m.changes.first(); !m.stopped && (next == nil || !bytes.Equal(next.key, key)) {
 		m.stopped = !m.visit(key, value)
 	}
 	return !m.stopped
 }
 
-// visitBefore leaves from at the first change that is not before end.
-func (m *mergedScan) visitBefore(end string) {
-	from := m.from
-	m.from = m.to
-	m.buffer.scan(from, func(key string, value []byte) bool {
-		if m.stopped || key >= end {
-			m.from = key
-			return false
+// visitBefore visits all remaining changes if end is nil.
+func (m *mergedScan) visitBefore(end []byte) {
+	for !m.stopped {
+		if next := m.changes.first(); next == nil || end != nil && bytes.Compare(next.key, end) >= 0 {
+			return
 		}
-		m.key = append(m.key[:0], key...)
-		m.stopped = value != nil && !m.visit(m.key, value)
-		return !m.stopped
-	})
+		c := m.changes.take()
+		m.stopped = c.value != nil && !m.visit(c.key, c.value)
+	}
 }

@@ -50,7 +50,7 @@ func compareRange(t *testing.T, c *Copy, model map[string][]byte, from, to strin
 	}
 }
 
-// The copy is compared while the table has further changes, because the two share values whose memory the table reuses.
+// The copy is compared while the table has further changes, because the table reuses the memory of the values that a checkpoint has borrowed.
 func TestCopyEqualsItsLastCheckpoint(t *testing.T) {
 	const keys, prefix = 300, "m\x00k"
 	c, r := newCopy(t, vfs.NewMem()), rand.New(rand.NewPCG(1, 2))

@@ -48,10 +48,11 @@ func decodeMarker(b []byte) (Marker, error) {
 var builders = sync.Pool{New: func() any { return new(record.Builder) }}
 
 // Checkpoint returns the committed changes of a table as record batches for the changelog, and as a batch for the copy.
+// The table must not change before that batch is applied.
 func (c *Copy) Checkpoint(table *state.Table, position int64, now time.Time) (data []byte, local *Batch, err error) {
 	local = &Batch{copy: c, checkpoint: make([]change, 0, table.Changed())}
 	total := framingBytes + markerBytes
-	for key, value := range table.Changes() {
+	for key, value := range table.BorrowChanges() {
 		local.checkpoint = append(local.checkpoint, change{key, value})
 		total += framingBytes + len(key) + len(value)
 	}
@@ -59,12 +60,10 @@ func (c *Copy) Checkpoint(table *state.Table, position int64, now time.Time) (da
 	w := builders.Get().(*record.Builder)
 	defer builders.Put(w)
 	w.Reset(record.BuilderOptions{})
-	var key []byte
 	size := 0
 	for _, changed := range local.checkpoint {
-		key = append(key[:0], changed.key...)
-		w.Append(record.Record{Timestamp: now.UnixMilli(), Key: key, Value: changed.value})
-		if size += len(key) + len(changed.value); size >= batchBytes {
+		w.Append(record.Record{Timestamp: now.UnixMilli(), Key: changed.key, Value: changed.value})
+		if size += len(changed.key) + len(changed.value); size >= batchBytes {
 			if data, err = w.Build(data); err != nil {
 				return nil, nil, err
 			}

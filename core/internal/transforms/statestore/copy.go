@@ -1,7 +1,6 @@
 package statestore
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -12,9 +11,9 @@ type Copy struct {
 	store  *Store
 	prefix []byte
 	filter atomic.Pointer[filter] // nil: the database may have any key
-	buffer atomic.Pointer[buffer]
-	size   atomic.Int64 // the buffer's part of Store.buffered
-	small  atomic.Bool  // it counts in Store.small
+	buffer atomic.Pointer[buffer] // never nil
+	size   atomic.Int64           // the buffer's part of Store.buffered
+	small  atomic.Bool            // it counts in Store.small
 
 	dropped atomic.Bool
 }
@@ -54,10 +53,8 @@ func (c *Copy) mayBeStored(key []byte) bool {
 
 // Get returns a value that stays valid and must not be modified, or nil.
 func (c *Copy) Get(key []byte) (value []byte, err error) {
-	if b := *c.buffer.Load(); b.bytes() > 0 {
-		if value, found := b.get(string(key)); found {
-			return value, nil
-		}
+	if value, found := c.buffer.Load().get(key); found {
+		return value, nil
 	}
 	if !c.mayBeStored(key) {
 		return nil, nil
@@ -71,11 +68,11 @@ func (c *Copy) Get(key []byte) (value []byte, err error) {
 
 // Scan visits the entries with from <= key < to in order, until visit returns false. visit may call Get.
 func (c *Copy) Scan(from, to string, visit func(key, value []byte) bool) error {
-	merged := mergedScan{buffer: *c.buffer.Load(), from: from, to: to, visit: visit}
+	merged := mergedScan{changes: c.buffer.Load().between(from, to), visit: visit}
 	if err := c.scanStored(from, to, merged.stored); err != nil {
 		return err
 	}
-	merged.visitBefore(to)
+	merged.visitBefore(nil)
 	return nil
 }
 
@@ -88,13 +85,17 @@ func (c *Copy) scanStored(from, to string, visit func(key, value []byte) bool) e
 
 // addToBuffer also moves a full buffer to the database.
 func (c *Copy) addToBuffer(ctx context.Context, list []change) error {
-	b := (*c.buffer.Load()).with(list, func(key string) bool { return c.mayBeStored([]byte(key)) })
+	old, limit := *c.buffer.Load(), c.Share()-c.filter.Load().bytes()
+	full := old.bytes()+sizeOf(list) > limit
+	b := old.with(list, full, c.mayBeStored)
 	c.buffer.Store(&b)
-	limit := c.Share()
-	if c.countBuffer(b.bytes()) > c.store.memory/4 { // idle copies have kept buffers from a time with larger shares
-		limit = minShare
+	if full { // a buffer that stayed nearly full would be merged at each checkpoint
+		limit -= limit / 8
 	}
-	if b.bytes()+c.filter.Load().bytes() <= limit {
+	if c.countBuffer(b.bytes()) > c.store.memory/4 { // idle copies have kept buffers from a time with larger shares
+		limit = minShare - c.filter.Load().bytes()
+	}
+	if b.bytes() <= limit {
 		return nil
 	}
 	return c.emptyBuffer(ctx)
@@ -110,14 +111,14 @@ func (c *Copy) emptyBuffer(ctx context.Context) error {
 		return nil
 	}
 	batch := &Batch{copy: c, batch: c.store.db.newChanges(int(b.bytes()))}
-	b.scan("", func(key string, value []byte) bool {
-		batch.Set([]byte(key), value)
-		return true
-	})
+	for all := b.cursor(); all.first() != nil; {
+		next := all.take()
+		batch.Set(next.key, next.value)
+	}
 	if err := batch.write(ctx); err != nil {
 		return err
 	}
-	c.buffer.Store(newBuffer())
+	c.buffer.Store(new(buffer))
 	c.countBuffer(0)
 	return nil
 }
@@ -127,7 +128,7 @@ type Batch struct {
 	copy       *Copy
 	batch      changes // nil for a checkpoint
 	key        []byte
-	checkpoint []change // for the buffer; they share their memory with a state.Table
+	checkpoint []change // for the buffer; they are borrowed from a state.Table
 }
 
 // NewBatch returns an empty batch. It bypasses the buffer.
@@ -135,10 +136,6 @@ func (c *Copy) NewBatch() *Batch { return &Batch{copy: c, batch: c.store.db.newC
 
 // Set copies a change. A nil value deletes.
 func (b *Batch) Set(key, value []byte) {
-	if b.batch == nil {
-		b.checkpoint = append(b.checkpoint, change{string(key), bytes.Clone(value)})
-		return
-	}
 	b.key = append(append(b.key[:0], b.copy.prefix...), key...)
 	f := b.copy.filter.Load()
 	if value == nil {

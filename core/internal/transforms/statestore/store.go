@@ -103,7 +103,7 @@ func (s *Store) NewCopy() (*Copy, error) {
 	s.copies++
 	s.live.Add(1)
 	c := &Copy{store: s, prefix: binary.BigEndian.AppendUint32(nil, s.copies)}
-	c.buffer.Store(newBuffer())
+	c.buffer.Store(new(buffer))
 	return c, nil
 }
 
