@@ -134,6 +134,7 @@ func (p *Partitioning) Assign(ctx context.Context, records []pipeline.Emitted, k
 			defer codec.Close()
 		}
 	}
+	passer, _ := codec.(interface{ PassesInput(value []byte) bool })
 	var decoded []byte
 	for i := range records {
 		e := &records[i]
@@ -144,7 +145,7 @@ func (p *Partitioning) Assign(ctx context.Context, records []pipeline.Emitted, k
 		var err error
 		if p.joinsKeys {
 			key, err = joinGroup(codec, key)
-		} else if codec != nil && value != nil {
+		} else if codec != nil && value != nil && (passer == nil || !passer.PassesInput(value)) {
 			decoded, err = codec.Decode(decoded[:0], value)
 			value = decoded
 		}

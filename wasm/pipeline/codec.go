@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/record"
@@ -47,6 +48,14 @@ type indexingCodec interface {
 // keeps, and those of timers, for which original is nil.
 type convertingCodec interface{ Converts() }
 
+// passingCodec is a Codec that leaves some values as they are. They are then not copied.
+type passingCodec interface {
+	// PassesInput reports whether Decode would append the value itself.
+	PassesInput(value []byte) bool
+	// PassesOutput reports whether Encode would return any value that was made from original.
+	PassesOutput(original []byte) bool
+}
+
 // AbortError ends the run instead of failing one record, if a Codec or Input.Leave returns it.
 type AbortError struct{ Err error }
 
@@ -62,12 +71,14 @@ type decoding struct {
 	values  []byte
 
 	indexer  indexingCodec // nil unless codec is one, and the stage is stateless
+	passer   passingCodec  // nil unless codec is one
 	converts bool          // codec is a convertingCodec
 	actions  []abi.Action  // see convertKept
 }
 
 func (d *decoding) open(codec Codec, stateful bool) {
 	_, d.converts = codec.(convertingCodec)
+	d.passer, _ = codec.(passingCodec)
 	if !stateful {
 		d.indexer, _ = codec.(indexingCodec)
 	}
@@ -86,7 +97,7 @@ func (d *decoding) close() {
 	d.codec.Close()
 	clear(d.records[:cap(d.records)])
 	clear(d.actions[:cap(d.actions)])
-	if d.codec, d.indexer, d.converts = nil, nil, false; cap(d.values) > 4*maxCallBytes {
+	if d.codec, d.indexer, d.passer, d.converts = nil, nil, nil, false; cap(d.values) > 4*maxCallBytes {
 		d.values = nil
 	}
 }
@@ -95,10 +106,10 @@ func (d *decoding) close() {
 func (r *run) decodedCalls() error {
 	d := &r.out.decoding
 	if d.indexer != nil {
-		r.out.narrowing.begin(&r.from)
+		r.out.parses.begin(&r.from)
 	}
 	for a := 0; a < len(r.from.records) && r.aborted == nil; {
-		fault := r.noteAbort(r.decodeFrom(a, maxCallBytes))
+		fault := r.noteAbort(r.decodeFrom(a, math.MaxInt))
 		if r.aborted != nil {
 			break
 		}
@@ -115,8 +126,9 @@ func (r *run) decodedCalls() error {
 	return nil
 }
 
-// decodeFrom decodes the records of a call that begins at record a, up to a size. An error is that of the record after them.
-func (r *run) decodeFrom(a, maxBytes int) error {
+// decodeFrom decodes the records of a call that begins at record a, until the codec has appended maxDecoded bytes. An error is that
+// of the record after them.
+func (r *run) decodeFrom(a, maxDecoded int) error {
 	d := &r.out.decoding
 	d.first, d.records, d.values = a, d.records[:0], d.values[:0]
 	keys := r.keyCodec()
@@ -125,12 +137,12 @@ func (r *run) decodeFrom(a, maxBytes int) error {
 	for i := a; i < len(r.from.records); i++ {
 		d.records = append(d.records, r.from.records[i]) // converting it in place saves a copy
 		rec := &d.records[i-a]
-		err := d.decodeValue(&r.out.narrowing, i, rec)
+		err := d.decodeValue(&r.out.parses, i, rec)
 		if err == nil && keys != nil {
 			err = d.decodeKey(keys, rec)
 		}
 		size += abi.DescriptorSize + abi.RecordSize(rec, r.current.mask|abi.FieldValue)
-		if err != nil || i > a && size > maxBytes {
+		if err != nil || i > a && (size > maxCallBytes || len(d.values) > maxDecoded) {
 			d.records = d.records[:i-a]
 			return err
 		}
@@ -139,17 +151,19 @@ func (r *run) decodeFrom(a, maxBytes int) error {
 }
 
 // decodeValue converts the value of the stage's record i, or the key of a tombstone.
-func (d *decoding) decodeValue(n *narrowing, i int, rec *record.Record) (err error) {
+func (d *decoding) decodeValue(known *parses, i int, rec *record.Record) (err error) {
 	start, values := len(d.values), d.values
 	switch {
 	case rec.Value == nil:
 		return d.decodeTombstone(rec)
+	case d.passer != nil && d.passer.PassesInput(rec.Value):
+		return nil
 	case d.indexer == nil:
 		values, err = d.codec.Decode(values, rec.Value)
 	default:
 		var index []int32
-		if values, index, err = d.indexer.DecodeIndexed(values, rec.Value, n.indexOf(i, rec.Value)); err == nil {
-			n.keepIndex(i, rec.Value, index)
+		if values, index, err = d.indexer.DecodeIndexed(values, rec.Value, known.indexOf(i, rec.Value)); err == nil {
+			known.keepIndex(i, rec.Value, index)
 		}
 	}
 	if err == nil {
@@ -270,20 +284,23 @@ func (r *run) encode(i int, made *record.Record, routed bool) error {
 			return nil
 		}
 	}
-	value, index, err := d.encodeValue(&r.out.narrowing, i, made.Value, original)
+	if d.passer != nil && d.passer.PassesOutput(original) {
+		return nil
+	}
+	value, index, err := d.encodeValue(&r.out.parses, i, made.Value, original)
 	if err != nil {
 		return r.noteAbort(fmt.Errorf("output: %w", err))
 	}
 	if made.Value, err = r.keepEncoded(value); err == nil && !r.last {
-		r.out.narrowing.keepIndex(i, made.Value, index)
+		r.out.parses.keepIndex(i, made.Value, index)
 	}
 	return err
 }
 
 // encodeValue converts a value that the module made from the stage's record i. The index may be nil.
-func (d *decoding) encodeValue(n *narrowing, i int, made, original []byte) (value []byte, index []int32, err error) {
+func (d *decoding) encodeValue(known *parses, i int, made, original []byte) (value []byte, index []int32, err error) {
 	if d.indexer != nil {
-		return d.indexer.EncodeIndexed(made, original, n.indexOf(i, original))
+		return d.indexer.EncodeIndexed(made, original, known.indexOf(i, original))
 	}
 	value, err = d.codec.Encode(made, original)
 	return value, nil, err

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -40,5 +41,40 @@ func TestEncodedValuesCountDuringACall(t *testing.T) {
 	}
 	if err := p.Run(t.Context(), input(values...), new(Result)); !errors.Is(err, engine.ErrFull) || codec.encoded > totalMiB {
 		t.Errorf("%d values were encoded: %v", codec.encoded, err)
+	}
+}
+
+// quotingCodec passes the values that begin with "e", and the outputs made from them. It counts the others.
+type quotingCodec struct{ decoded, encoded int }
+
+func (*quotingCodec) PassesInput(value []byte) bool     { return value[0] == 'e' }
+func (*quotingCodec) PassesOutput(original []byte) bool { return original[0] == 'e' }
+func (*quotingCodec) Close()                            {}
+
+func (c *quotingCodec) Decode(dst, value []byte) ([]byte, error) {
+	c.decoded++
+	return append(dst, value[1:]...), nil
+}
+
+func (c *quotingCodec) Encode(made, _ []byte) ([]byte, error) {
+	c.encoded++
+	return append([]byte("'"), made...), nil
+}
+
+func TestACodecConvertsOnlyTheValuesThatItDoesNotPass(t *testing.T) {
+	f, codec := newFixture(t, nil), new(quotingCodec)
+	p := f.compile(t, abi.PlaceWrite, StageSpec{
+		Module: "commands", Version: 1, Hash: f.shelf.put(wasmtest.Commands(0)), NewCodec: func(context.Context) Codec { return codec },
+	})
+	var out Result
+	if err := p.Run(t.Context(), input("ex", "'ey", "ez"), &out); err != nil {
+		t.Fatal(err)
+	}
+	var values []string
+	for _, e := range out.Own {
+		values = append(values, string(e.Value))
+	}
+	if !slices.Equal(values, []string{"e", "'e", "e"}) || *codec != (quotingCodec{1, 1}) {
+		t.Errorf("the values are %q after %+v", values, *codec)
 	}
 }

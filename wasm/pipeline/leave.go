@@ -88,7 +88,7 @@ func (r *run) leave(i int, rec *record.Record, intact bool) {
 		r.to.timed = append(r.to.timed, r.isTimed(i))
 	}
 	if r.narrows() || r.out.decoding.indexer != nil {
-		r.to.parsed = append(r.to.parsed, r.out.narrowing.parsed[i])
+		r.to.parsed = append(r.to.parsed, r.out.parses.results[i])
 	}
 	r.to.intact = append(r.to.intact, intact)
 	r.to.records = append(r.to.records, *rec)

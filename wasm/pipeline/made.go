@@ -16,7 +16,7 @@ func (r *run) made() int {
 	if r.from.sources != nil {
 		records += len(r.from.records)
 	}
-	return r.out.arena.Used() + r.out.narrowing.bytes() + notes*records + stateWeight*r.stateBytes
+	return r.out.arena.Used() + r.out.sharingBytes() + notes*records + stateWeight*r.stateBytes
 }
 
 // hold counts what the run has made as memory of modules, unless it is little: a run may wait for an instance with it, and there

@@ -2,7 +2,6 @@ package pipeline
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -11,7 +10,7 @@ import (
 
 // Adjacent stages with StageSpec.Members share one parse of each JSON value. Their modules get an object with only the
 // members that they read, and the members that they change are written back. A module gets any value whole that is not
-// known to be a valid object, so it alone decides what is invalid. Stages with an indexingCodec share its indexes likewise.
+// known to be a valid object, so it alone decides what is invalid.
 
 // maxNarrowedBytes keeps narrowed records far from the default limits, which therefore apply as to whole values.
 const maxNarrowedBytes = 32 << 10
@@ -33,26 +32,9 @@ func (p *Pipeline) shareParse(specs []StageSpec) {
 // narrows reports whether the module of the current stage gets narrowed values.
 func (r *run) narrows() bool { return r.current.reads != 0 && r.out.decoding.codec == nil }
 
-// parsed is the result of searching one value.
-type parsed struct {
-	start    *byte // with size, identifies the value, whose bytes never change during a run
-	size     int32
-	from, to int32 // in narrowing.members, or in narrowing.indexes
-	valid    bool
-	indexed  bool // the result is that of an indexingCodec
-}
-
-// describes reports whether p is a result for a value.
-func (p *parsed) describes(value []byte) bool {
-	return len(value) > 0 && p.start == &value[0] && int(p.size) == len(value)
-}
-
-// narrowing is the state of the stages that share a parse.
+// narrowing is the state of the stages that get narrowed values.
 type narrowing struct {
 	members []members.Member // of all values of the run
-	indexes []int32          // likewise
-	parsed  []parsed         // beside run.from.records
-	own     []parsed         // memory of parsed for the first of the stages
 	first   int              // index in run.from of records[0]
 	records []record.Record  // the input of the current call
 	values  []byte           // of records
@@ -65,55 +47,20 @@ type narrowing struct {
 
 // bytes is the memory that grows with the run, outside the arena.
 func (n *narrowing) bytes() int {
-	const memberBytes, indexBytes = 16, 4
-	return memberBytes*len(n.members) + indexBytes*len(n.indexes)
+	const memberBytes = 16
+	return memberBytes * len(n.members)
 }
-
-// overhead is what the run would not have made with whole values.
-func (n *narrowing) overhead() int { return n.bytes() + n.waste }
 
 func (n *narrowing) reset() {
-	clear(n.own)
-	clear(n.records)
-	if n.bytes() > maxCallBytes {
-		n.members, n.indexes = nil, nil
+	if clear(n.records); n.bytes() > maxCallBytes {
+		n.members = nil
 	}
-	n.indexes = n.indexes[:0]
 	n.inputs.Reset()
-	n.members, n.parsed, n.own, n.records, n.waste = n.members[:0], nil, n.own[:0], n.records[:0], 0
+	n.members, n.records, n.waste = n.members[:0], n.records[:0], 0
 }
 
-// begin takes over the results of the previous stage, if it has any.
-func (n *narrowing) begin(from *set) {
-	n.outputs.Reset()
-	if n.parsed = from.parsed; len(n.parsed) == 0 {
-		clear(n.own)
-		n.own = slices.Grow(n.own[:0], len(from.records))[:len(from.records)]
-		n.parsed = n.own
-	}
-}
-
-// indexOf returns the index that was kept for a value of the stage's record i, or nil.
-func (n *narrowing) indexOf(i int, value []byte) []int32 {
-	if p := &n.parsed[i]; p.indexed && p.describes(value) {
-		return n.indexes[p.from:p.to]
-	}
-	return nil
-}
-
-// keepIndex copies a new index of a value of the stage's record i. It omits one with more elements than the value has bytes, so
-// that a wide schema cannot multiply the memory of a run.
-func (n *narrowing) keepIndex(i int, value []byte, index []int32) {
-	if len(index) == 0 || len(index) > len(value) {
-		return
-	}
-	if kept := n.indexOf(i, value); kept != nil && &kept[0] == &index[0] {
-		return
-	}
-	from := len(n.indexes)
-	n.indexes = append(n.indexes, index...)
-	n.parsed[i] = parsed{start: &value[0], size: int32(len(value)), from: int32(from), to: int32(len(n.indexes)), indexed: true}
-}
+// sharingBytes is the memory that the stages use to share a parse, outside the arena.
+func (r *Result) sharingBytes() int { return r.narrowing.bytes() + r.parses.bytes() }
 
 // membersOf returns the members of record i of r.from that any stage reads. It is false if the record stays whole.
 func (r *run) membersOf(i int) ([]members.Member, bool) {
@@ -121,7 +68,7 @@ func (r *run) membersOf(i int) ([]members.Member, bool) {
 	if len(rec.Value) == 0 || abi.RecordSize(rec, abi.AllFields) > maxNarrowedBytes {
 		return nil, false
 	}
-	p := &n.parsed[i]
+	p := &r.out.parses.results[i]
 	if p.indexed || !p.describes(rec.Value) {
 		*p = parsed{start: &rec.Value[0], size: int32(len(rec.Value)), from: int32(len(n.members))}
 		n.members, p.valid = n.inputs.Find(&r.pipeline.finder, n.members, rec.Value)
@@ -190,6 +137,6 @@ func (r *run) widen(i int, made *record.Record) error {
 	}
 	n.whole, n.waste = append(whole, original[copied:]...), n.waste+len(made.Value)
 	made.Value = r.out.arena.Copy(n.whole)
-	n.parsed[i] = parsed{start: &made.Value[0], size: int32(len(made.Value)), from: int32(from), to: int32(len(n.members)), valid: true}
+	r.out.parses.results[i] = parsed{start: &made.Value[0], size: int32(len(made.Value)), from: int32(from), to: int32(len(n.members)), valid: true}
 	return nil
 }

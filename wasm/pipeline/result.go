@@ -75,6 +75,7 @@ type Result struct {
 
 	decoding  decoding
 	narrowing narrowing
+	parses    parses
 }
 
 // set is what a stage sees. The slices have equal lengths.
@@ -129,6 +130,7 @@ func (r *Result) reset(records int, brief bool) {
 	r.records, r.left, r.brief, r.seen, r.changed, r.refused = records, 0, brief, 0, false, false
 	r.arena.Reset()
 	r.narrowing.reset()
+	r.parses.reset()
 	r.sets[0].reset()
 	r.sets[1].reset()
 	if !brief {

@@ -144,7 +144,8 @@ func (r *run) calls() error {
 		return r.decodedCalls()
 	}
 	if r.current.reads != 0 {
-		r.out.narrowing.begin(&r.from)
+		r.out.parses.begin(&r.from)
+		r.out.narrowing.outputs.Reset()
 	}
 	for a := 0; a < len(r.from.records); {
 		b, size := a, 0
@@ -171,7 +172,7 @@ func (r *run) calls() error {
 // where the module fails on all, as calls that are likely to fail are not tried with many records.
 func (r *run) process(a, b int, searching bool) error {
 	s := r.current
-	if r.made()-r.out.narrowing.overhead() > maxRunBytes {
+	if r.made()-r.out.sharingBytes()-r.out.narrowing.waste > maxRunBytes { // as with whole values
 		if r.in.MaySplit && len(r.in.Records) > 1 {
 			return ErrSplit
 		}

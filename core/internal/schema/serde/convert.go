@@ -27,6 +27,16 @@ func (c convertingCodec) Converts() {}
 // isFramed reports whether a value claims to have a schema. Text never begins with a zero byte.
 func isFramed(value []byte) bool { return len(value) > 0 && value[0] == 0 }
 
+// PassesInput is false until Decode has looked for renamed fields.
+func (c convertingCodec) PassesInput(value []byte) bool {
+	return !isFramed(value) && c.aliasesAreCurrent() && c.aliases == nil
+}
+
+// PassesOutput is true only for a module that is trusted to write valid JSON; see Stage.Stores.
+func (c convertingCodec) PassesOutput(original []byte) bool {
+	return c.Target.JSON && c.Stores && !isFramed(original) && c.aliases == nil
+}
+
 func (c convertingCodec) Decode(dst, value []byte) ([]byte, error) {
 	if isFramed(value) {
 		return c.stageCodec.Decode(dst, value)

@@ -79,9 +79,13 @@ func (c *stageCodec) decodePlain(dst, value []byte) ([]byte, error) {
 	return text, err
 }
 
+func (c *stageCodec) aliasesAreCurrent() bool {
+	return c.knowsAliases || c.Upstream == nil || c.cache == nil
+}
+
 // findAliases sets c.aliases so that they reflect every registration before the session. An error ends the run.
 func (c *stageCodec) findAliases() (err error) {
-	if c.knowsAliases || c.Upstream == nil || c.cache == nil {
+	if c.aliasesAreCurrent() {
 		return nil
 	}
 	if err := c.resolve(); err != nil {
