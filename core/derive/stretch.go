@@ -64,7 +64,7 @@ func (t *task) newStretch(ctx context.Context, through *transform.Pipeline, repe
 		s.repeat()
 	}
 	s.outputs = transform.NewOutputs(s.topics, func(to transform.Topic) transform.PartitionerOptions {
-		return transform.PartitionerOptions{Sticky: true, Origin: int64(t.number), Skip: s.skip(ctx, to)}
+		return transform.PartitionerOptions{Sticky: true, Origin: int64(t.number), Skip: s.skip(ctx, to), Pooled: true}
 	})
 	s.output, err = s.outputs.Topic(through.Partitioning().Output) // first, as there must be room for it in the plan
 	return s, err
@@ -152,6 +152,7 @@ func (s *stretch) complete(ctx context.Context, f partition.Fetched) (next int64
 		t.saveFinished(ctx)
 		return 0, err
 	}
+	s.outputs.Release()
 	t.count(s.tally, s.loss)
 	t.book.setOpenParts(s.parts)
 	t.book.noteKeys(s.keys.before(next))

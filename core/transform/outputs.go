@@ -133,6 +133,17 @@ func (o *Outputs) Bytes() int {
 	return n
 }
 
+// Release lets other batches use the memory of those with PartitionerOptions.Pooled. It must be left out while an append may still
+// read them, as after its failure.
+func (o *Outputs) Release() {
+	for _, p := range o.sorted {
+		for _, builder := range p.lent {
+			builders.Put(builder)
+		}
+		p.lent = nil
+	}
+}
+
 func (o *Outputs) partitioner(name string) (*Partitioner, error) {
 	for _, p := range o.sorted { // there are few
 		if p.topic.Name == name {

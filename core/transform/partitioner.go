@@ -60,6 +60,9 @@ type PartitionerOptions struct {
 	// Skip, if set, leaves out a record that its partition has already.
 	Skip func(number int32, index int) (bool, error)
 
+	// Pooled saves a copy of each uncompressed batch. The batches are then valid until Outputs.Release.
+	Pooled bool
+
 	// oversize accepts a record above max.message.bytes, in a batch of its own.
 	oversize bool
 	// Reserve, if set, is called by Split before it needs more memory for copies of records.
@@ -70,11 +73,12 @@ type PartitionerOptions struct {
 type Partitioner struct {
 	topic             Topic
 	options           PartitionerOptions
-	keyless           int32        // partition of the records without a key; -1 until one comes
-	parts             []*openBatch // of the partitions that get something, by their numbers
-	taken             int          // bytes of all records before compression
-	indexed, reserved int          // by Split: records seen, and bytes passed to Reserve
-	ready             int          // bytes of the sealed batches
+	keyless           int32             // partition of the records without a key; -1 until one comes
+	parts             []*openBatch      // of the partitions that get something, by their numbers
+	taken             int               // bytes of all records before compression
+	indexed, reserved int               // by Split: records seen, and bytes passed to Reserve
+	ready             int               // bytes of the sealed batches
+	lent              []*record.Builder // whose memory those use; see PartitionerOptions.Pooled
 
 	// few is room for what the usual request has: records for one partition.
 	few struct {
@@ -127,6 +131,9 @@ func (p *Partitioner) choose(key []byte) int32 {
 
 // part is a partition's batch, made with its first record.
 func (p *Partitioner) part(number int32) *openBatch {
+	if at := min(int(number), len(p.parts)-1); at >= 0 && p.parts[at].number == number { // usually one or all partitions get records
+		return p.parts[at]
+	}
 	at, found := slices.BinarySearchFunc(p.parts, number, func(o *openBatch, n int32) int { return cmp.Compare(o.number, n) })
 	if found {
 		return p.parts[at]
@@ -162,10 +169,10 @@ func (p *Partitioner) Add(r record.Record, number int32, index int) error {
 			return err
 		}
 	}
-	if err := limits.Check(&r); err != nil {
+	size := record.SizeAlone(&r)
+	if err := checkLimits(&r, size); err != nil {
 		return tooLarge(p.topic, index, err)
 	}
-	size := record.SizeAlone(&r)
 	large := size > p.topic.MaxMessageBytes
 	if large && !p.options.oversize && p.options.Codec == record.CodecNone {
 		return tooLarge(p.topic, index, sizeError(size, p.topic))
@@ -179,7 +186,7 @@ func (p *Partitioner) Add(r record.Record, number int32, index int) error {
 	if len(o.index) == 0 {
 		p.reset(o)
 	}
-	o.add(r, index)
+	o.add(&r, index)
 	o.most += size - record.HeaderSize + maxDeltas
 	p.taken += size
 	if large {
@@ -217,14 +224,14 @@ func (o *openBatch) bytes() int {
 	return o.builder.Bytes()
 }
 
-func (o *openBatch) add(r record.Record, index int) {
+func (o *openBatch) add(r *record.Record, index int) {
 	o.index = append(o.index, index)
 	o.headers += len(r.Headers)
 	if o.draft != nil {
-		o.draft.Append(r)
+		o.draft.Append(*r)
 		return
 	}
-	o.builder.Append(r)
+	o.builder.Append(*r)
 }
 
 // seal finishes an open batch. A batch of more than the limit is of one record, as takes sees to that.
@@ -234,28 +241,39 @@ func (p *Partitioner) seal(o *openBatch) error {
 		decoded := o.draft.Decoded()
 		b.Decoded, b.draftBytes = &decoded, o.draft.Bytes()
 	} else {
-		var room []byte
-		if o.codec == record.CodecNone {
-			room = make([]byte, 0, o.builder.Bytes())
-		}
-		data, err := o.builder.BuildWithin(room, p.topic.MaxMessageBytes)
-		if p.options.oversize && errors.Is(err, record.ErrTooLarge) {
-			data, err = o.builder.BuildWithin(room, limits.MaxBatchBytes)
-		}
+		data, err := p.build(o)
 		if errors.Is(err, record.ErrTooLarge) {
 			return tooLarge(p.topic, o.index[0], err)
 		}
 		if err != nil {
 			return fmt.Errorf("produce to %q: %w", p.topic.Name, err)
 		}
-		b.Data = data
-		builders.Put(o.builder)
-		o.builder = nil
+		b.Data, o.builder = data, nil
 	}
 	o.sealed = append(o.sealed, b)
 	p.ready += b.Bytes()
 	o.index = nil
 	return nil
+}
+
+// build encodes an open batch, and gives up its builder unless it fails.
+func (p *Partitioner) build(o *openBatch) ([]byte, error) {
+	if p.options.Pooled && o.codec == record.CodecNone && o.builder.Bytes() <= min(p.topic.MaxMessageBytes, limits.MaxBatchBytes) {
+		p.lent = append(p.lent, o.builder)
+		return o.builder.Finish(nil)
+	}
+	var room []byte
+	if o.codec == record.CodecNone {
+		room = make([]byte, 0, o.builder.Bytes())
+	}
+	data, err := o.builder.BuildWithin(room, p.topic.MaxMessageBytes)
+	if p.options.oversize && errors.Is(err, record.ErrTooLarge) {
+		data, err = o.builder.BuildWithin(room, limits.MaxBatchBytes)
+	}
+	if err == nil {
+		builders.Put(o.builder)
+	}
+	return data, err
 }
 
 // Split sorts the records of whole batches by key, and finishes. A batch whose records all go to one partition stays as
