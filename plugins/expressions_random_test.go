@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -125,6 +126,52 @@ func TestRegularExpressionsAgreeWithGo(t *testing.T) {
 			pairs = append(pairs, `{"s":"`+text+`"}`, fmt.Sprintf(`"%s %t"`, model.ReplaceAllString(text, "[$0]"), model.MatchString(text)))
 		}
 		expression := fmt.Sprintf(`concat(replaceRegex(value.s, '%s', '[$0]'), ' ', value.s matches '%[1]s')`, pattern)
+		if becomes(t, load(t, "compute", `{"value":`+quoted(expression)+`}`), pairs...); t.Failed() {
+			t.Fatal(pattern)
+		}
+	}
+}
+
+// randomPattern returns a regular expression with at most three groups.
+func randomPattern(rng *rand.Rand, groups *int) (pattern string) {
+	for range rng.IntN(4) {
+		switch choice := rng.IntN(10); {
+		case choice == 0:
+			pattern += anyText(rng, "^", "$", "|", "|")
+		case choice <= 2 && *groups < 3:
+			*groups++
+			pattern += anyText(rng, "(", "(", "(?:") + randomPattern(rng, groups) + ")" + anyText(rng, "", "", "", "", "?")
+		default:
+			pattern += anyText(rng, "a", "a", "b", "1", "-", " ", ".", `\.`, `\d`, `\W`, `\w`, `\s`, `\S`, "[a]", "[^a]", "[a-b1]", `[^\d.]`, "[.-]", "[ -1]") +
+				anyText(rng, "", "", "", "", "*", "+", "?", "{2}", "{1,2}", "{2,}", "*?")
+		}
+	}
+	return pattern
+}
+
+// Most of these searches backtrack. Long texts, other characters and some syntax make them continue in the library.
+func TestGroupsOfRegularExpressionsAgreeWithGo(t *testing.T) {
+	rng := rand.New(rand.NewPCG(7, 8))
+	for range 600 {
+		pattern := randomPattern(rng, new(int)) + randomPattern(rng, new(int))
+		model := regexp.MustCompile(pattern)
+		own, models := "<$0", "<${0}"
+		for group := 1; group <= model.NumSubexp(); group++ {
+			own, models = fmt.Sprint(own, ",$", group), fmt.Sprint(models, ",${", group, "}")
+		}
+		var pairs []string
+		for n := range 20 {
+			text := ""
+			for range rng.IntN(10) {
+				text += anyText(rng, "a", "a", "a", "b", "b", "1", "1", "-", ".", " ", "\n", "é")
+			}
+			if n == 0 {
+				text = strings.Repeat(anyText(rng, "a", "b", "1"), 100+rng.IntN(20)) + text
+			}
+			want := fmt.Sprint(model.ReplaceAllString(text, models+">"), " ", model.MatchString(text))
+			pairs = append(pairs, `{"s":`+strconv.Quote(text)+`}`, strconv.Quote(want))
+		}
+		expression := fmt.Sprintf(`concat(replaceRegex(value.s, '%s', '%s>'), ' ', value.s matches '%[1]s')`, pattern, own)
 		if becomes(t, load(t, "compute", `{"value":`+quoted(expression)+`}`), pairs...); t.Failed() {
 			t.Fatal(pattern)
 		}

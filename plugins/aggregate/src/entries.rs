@@ -33,15 +33,20 @@ pub fn at(list: &[u8], start: usize) -> (&[u8], u8) {
 /// The offset of the bits of the entry with an id.
 #[inline(always)]
 pub fn find(list: &[u8], id: &[u8]) -> Option<usize> {
-    let (mut at, last) = (0, id[id.len() - 1]);
-    while let Some(&length) = list.get(at) {
-        let end = at + 1 + usize::from(length);
-        if list[end - 1] == last && equal(&list[at + 1..end], id) {
+    let ending = match *id {
+        [.., before, last] => u16::from_le_bytes([before, last]),
+        _ => u16::from_le_bytes([1, id[0]]),
+    };
+    let (mut start, mut end) = (1, 1 + usize::from(*list.first()?));
+    // One load has the two bytes before an entry's bits, and the length of the next id.
+    while let Some(&bytes) = list.get(end - 2..).and_then(<[u8]>::first_chunk) {
+        let word = u32::from_le_bytes(bytes);
+        if word as u16 == ending && equal(&list[start..end], id) {
             return Some(end);
         }
-        at = end + 1;
+        (start, end) = (end + 2, end + 2 + (word >> 24) as usize);
     }
-    None
+    equal(&list[start..end], id).then_some(end)
 }
 
 /// Adds bits to the entry that `find` has returned, or to a new one. It returns the number of new bytes.

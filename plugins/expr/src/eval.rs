@@ -30,7 +30,30 @@ impl<'a> Facts<'a> {
     /// Returns the result for the first condition that holds.
     #[inline(never)]
     pub(crate) fn choose(&self, cases: &'a [Case]) -> Option<&'a Term> {
-        cases.iter().find(|case| case.conditions.iter().all(|e| self.hold(e))).map(|case| &case.result)
+        let holds = |e: &'a Expr| match e {
+            Expr::Test(Subject::Field(path), Test::Whole(range, _)) => {
+                self.whole(*path).map_or_else(|| self.evaluate(e), |n| range.contains(&n))
+            }
+            _ => self.evaluate(e),
+        };
+        cases.iter().find(|case| case.conditions.iter().all(holds)).map(|case| &case.result)
+    }
+
+    /// Returns a field's only match if it is a short whole number. Cases often compare one field with several limits.
+    #[inline(always)]
+    fn whole(&self, path: usize) -> Option<u64> {
+        match self.scratch.whole.get() {
+            Some((known, number)) if known == path => Some(number),
+            _ => self.read_whole(path),
+        }
+    }
+
+    #[inline(never)]
+    fn read_whole(&self, path: usize) -> Option<u64> {
+        let slot = Some(self.scratch.slots[path]).filter(|slot| slot.start != 0)?;
+        let number = digits::whole(&self.value[slot.start..slot.end])?;
+        self.scratch.whole.set(Some((path, number)));
+        Some(number)
     }
 
     #[inline(never)]

@@ -2,6 +2,7 @@
 //! startsWith 'test-'`. docs/ready-made.md describes the language. The broker finds the operands of an expression itself,
 //! in core/internal/schema/builtin, and must agree with the lexer.
 
+mod backtrack;
 mod calls;
 mod comparisons;
 mod decimal;

@@ -1,6 +1,7 @@
 //! Regular expressions. The library takes tens of nanoseconds per byte, so a search skips to the first place at which a
-//! match can begin.
+//! match can begin, and tries `backtrack` first.
 
+use crate::backtrack::{Outcome, Program, UNSET};
 use crate::text::position;
 use regex_lite::{CaptureLocations, Regex};
 use std::cell::RefCell;
@@ -10,7 +11,10 @@ pub struct Pattern {
     /// Every match has this text, at most `lead` bytes after its start.
     literal: Vec<u8>,
     lead: usize,
-    groups: RefCell<CaptureLocations>, // of the last search
+    program: Option<Program>,
+    locations: RefCell<CaptureLocations>,
+    /// The start and the end of each group in the last search.
+    slots: RefCell<Vec<usize>>,
 }
 
 impl Pattern {
@@ -18,7 +22,9 @@ impl Pattern {
     pub fn new(text: &str) -> Result<Box<Self>, regex_lite::Error> {
         let regex = Regex::new(text)?;
         let (lead, literal) = required_literal(text.as_bytes()).unwrap_or_default();
-        Ok(Box::new(Pattern { groups: regex.capture_locations().into(), regex, literal: literal.into(), lead }))
+        let (locations, slots) = (regex.capture_locations().into(), vec![UNSET; 2 * regex.captures_len()].into());
+        let program = Program::new(text.as_bytes());
+        Ok(Box::new(Pattern { regex, literal: literal.into(), lead, program, locations, slots }))
     }
 
     /// The number of the last group.
@@ -34,19 +40,44 @@ impl Pattern {
         Some(text.floor_char_boundary(start).max(from))
     }
 
+    /// Searches without the library.
+    fn attempt(&self, text: &str, from: usize) -> Outcome {
+        match (self.earliest(text, from), &self.program) {
+            (None, _) => Outcome::Absent,
+            (Some(start), None) => Outcome::Unknown(start),
+            (Some(start), Some(program)) => program.search(text.as_bytes(), start, &mut self.slots.borrow_mut()),
+        }
+    }
+
     pub fn is_match(&self, text: &str) -> bool {
-        self.earliest(text, 0).is_some_and(|start| self.regex.is_match_at(text, start))
+        match self.attempt(text, 0) {
+            Outcome::Found => true,
+            Outcome::Absent => false,
+            Outcome::Unknown(start) => self.regex.is_match_at(text, start),
+        }
     }
 
     /// Returns the start and end of the first match from a character on.
     pub fn search(&self, text: &str, from: usize) -> Option<(usize, usize)> {
-        let found = self.regex.captures_read_at(&mut self.groups.borrow_mut(), text, self.earliest(text, from)?)?;
-        Some((found.start(), found.end()))
+        match self.attempt(text, from) {
+            Outcome::Found => (),
+            Outcome::Absent => return None,
+            Outcome::Unknown(start) => {
+                let mut locations = self.locations.borrow_mut();
+                self.regex.captures_read_at(&mut locations, text, start)?;
+                for (group, slots) in self.slots.borrow_mut().chunks_mut(2).enumerate() {
+                    (slots[0], slots[1]) = locations.get(group).unwrap_or((UNSET, UNSET));
+                }
+            }
+        }
+        let slots = self.slots.borrow();
+        Some((slots[0], slots[1]))
     }
 
     /// A group of the last match in the text.
     pub fn group<'a>(&self, text: &'a str, number: usize) -> Option<&'a [u8]> {
-        self.groups.borrow().get(number).map(|(start, end)| &text.as_bytes()[start..end])
+        let slots = self.slots.borrow();
+        text.as_bytes().get(slots[2 * number]..slots[2 * number + 1])
     }
 }
 

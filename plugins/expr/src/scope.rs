@@ -67,6 +67,8 @@ pub(crate) struct Scratch {
     pub slots: Vec<Slot>,
     /// The first fault. Evaluation continues after it with null.
     pub fault: Cell<Option<&'static str>>,
+    /// The field that was last read as a whole number, and that number.
+    pub whole: Cell<Option<(usize, u64)>>,
     results: Bump,
     used: Cell<usize>,
     /// A stack of unfinished texts.
@@ -78,7 +80,7 @@ impl Scratch {
     #[inline(never)]
     pub fn begin(&mut self, found: &[Found]) -> bool {
         self.results.reset();
-        (self.used, self.fault) = (0.into(), None.into());
+        (self.used, self.fault, self.whole) = (0.into(), None.into(), None.into());
         self.slots.fill(Slot::MISSING);
         let mut several = false;
         for f in found {
