@@ -35,7 +35,7 @@ func main() {
 	queries := flag.String("queries", strings.Join(allQueries(), ","), "comma-separated queries")
 	flag.StringVar(&b.side, "side", "both", "wasmill, flink or both")
 	flag.IntVar(&b.events, "events", 2_000_000, "events to measure")
-	flag.IntVar(&b.warm, "warm", 2_000_000, "events to process before the measurement")
+	flag.IntVar(&b.warm, "warm", 4_000_000, "events to process before the measurement")
 	flag.IntVar(&b.load.rate, "rate", 10_000, "events per second of event time, from 200")
 	flag.IntVar(&b.partitions, "partitions", 4, "partitions of each topic, up to 16")
 	flag.DurationVar(&b.checkpoint, "checkpoint", 10*time.Second, "Flink's checkpoint interval")

@@ -13,12 +13,13 @@ type row struct {
 	wasmill, flink *sample
 }
 
-// figures returns the columns after the number of rows. A missing figure is NaN.
+// figures returns the columns after the number of rows. A missing figure is NaN. The rates omit the time of JIT compilers,
+// which a job that runs for days does not need.
 func (r row) figures(events int) []float64 {
 	rate, mib := [2]float64{math.NaN(), math.NaN()}, [2]float64{math.NaN(), math.NaN()}
 	for i, s := range []*sample{r.wasmill, r.flink} {
 		if s != nil {
-			rate[i], mib[i] = float64(events)/s.cpu.Seconds(), float64(s.peakBytes)/(1<<20)
+			rate[i], mib[i] = float64(events)/(s.cpu-s.compiler).Seconds(), float64(s.peakBytes)/(1<<20)
 		}
 	}
 	return []float64{rate[0], rate[1], rate[0] / rate[1], mib[0], mib[1], mib[0] / mib[1]}

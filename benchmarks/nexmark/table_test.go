@@ -9,9 +9,9 @@ import (
 
 func TestTable(t *testing.T) {
 	fast := &sample{cpu: time.Second, peakBytes: 1 << 20, rows: 7}
-	slow := &sample{cpu: 4 * time.Second, compiler: time.Second, peakBytes: 16 << 20, rows: 7}
+	slow := &sample{cpu: 5 * time.Second, compiler: time.Second, peakBytes: 16 << 20, rows: 7}
 	for want, rows := range map[string][]row{
-		"| q0 | 7 | 1000 | 250 | 4.00 | 1 | 16 | 0.06 | 25% |":         {{"q0", fast, slow}},
+		"| q0 | 7 | 1000 | 250 | 4.00 | 1 | 16 | 0.06 | 20% |":         {{"q0", fast, slow}},
 		"| **Geometric mean** | | 1000 | 500 | 2.00 | 1 | 4 | 0.25 |":  {{"q0", fast, slow}, {"q1", fast, fast}},
 		"| **Geometric mean** | | - | 250 | - | - | 16 | - |":          {{"q0", fast, slow}, {"q1", nil, slow}},
 		"| **Geometric mean** | | 1000 | 250 | 4.00 | 1 | 16 | 0.06 |": {{"q0", fast, slow}, {"q1", slow, nil}},
