@@ -28,7 +28,7 @@ const sweepFactor, sweepLeast = 2, 100
 // idleAfter is how long a source must be without records before an early checkpoint is written.
 const idleAfter = 50 * time.Millisecond
 
-// saveInterval grows with the changes of the state, because most keys of windows and joins change again or disappear
+// saveInterval grows with the number of changed keys, because most keys of windows and joins change again or disappear
 // within seconds. table may be nil.
 func saveInterval(table *state.Table) time.Duration {
 	const changesPerStep, mostSteps = 2000, 5

@@ -107,7 +107,7 @@ func (s *Stage) live(stored []byte) bool {
 	return expires == never || expires > s.now()
 }
 
-// Get returns a value unless it has expired. The value is valid until the next Begin, Undo or Commit.
+// Get returns a value unless it has expired. The value is valid until the next Begin, Undo, Rollback or Commit.
 func (s *Stage) Get(key []byte) (value []byte, found bool) {
 	stored := s.table.get(s.valueKey(key))
 	if stored == nil || !s.live(stored) {

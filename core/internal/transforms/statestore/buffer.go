@@ -27,9 +27,12 @@ type run struct {
 	size    int64
 }
 
-// newRun copies sorted changes, so that their bytes are one allocation.
+// newRun takes ownership of sorted changes, and copies their bytes to one allocation.
 func newRun(changes []change) run {
-	r := run{changes: make([]change, len(changes)), size: sizeOf(changes)}
+	if cap(changes) > len(changes)+len(changes)/8 {
+		changes = slices.Clone(changes)
+	}
+	r := run{changes: changes, size: sizeOf(changes)}
 	r.keys = &filter{words: make([]atomic.Uint64, 1+len(changes)*2*filterBitsPerKey/64)}
 	data := make([]byte, 0, r.size-int64(bufferedBytes*len(changes)))
 	keep := func(b []byte) []byte {
@@ -78,25 +81,22 @@ func (b buffer) get(key []byte) (value []byte, found bool) {
 
 func byKey(a, b change) int { return bytes.Compare(a.key, b.key) }
 
-// with returns a buffer with copies of further changes, which it sorts. They are merged with the runs that are not much larger, or
-// with all. A deletion is kept only if an older run or the database may have its key.
-func (b buffer) with(changes []change, all bool, mayBeStored func(key []byte) bool) buffer {
+// merge sorts further changes, and merges them with the runs that are not much larger, or with all. It also returns the other runs.
+// A deletion is kept only if one of those or the database may have its key.
+func (b buffer) merge(changes []change, all bool, mayBeStored func(key []byte) bool) (older buffer, merged []change) {
 	slices.SortFunc(changes, byKey)
 	n, count := len(b), len(changes)
 	for size := sizeOf(changes); n > 0 && (all || b[n-1].size <= 2*size); n-- {
 		size, count = size+b[n-1].size, count+len(b[n-1].changes)
 	}
-	older, merged := slices.Clip(b[:n]), make([]change, 0, count)
+	older, merged = slices.Clone(b[:n]), make([]change, 0, count)
 	for rest := append(b[n:].cursor(), changes); rest.first() != nil; {
 		c := rest.take()
 		if c.value != nil || mayBeStored(c.key) || slices.ContainsFunc(older, func(r run) bool { return r.keys.mayHave(c.key) }) {
 			merged = append(merged, c)
 		}
 	}
-	if len(merged) == 0 {
-		return slices.Clone(older) // the array of b refers to the merged runs
-	}
-	return append(older, newRun(merged))
+	return older, merged
 }
 
 // cursor has the remaining changes of several runs, the oldest first.

@@ -87,18 +87,22 @@ func (c *Copy) scanStored(from, to string, visit func(key, value []byte) bool) e
 func (c *Copy) addToBuffer(ctx context.Context, list []change) error {
 	old, limit := *c.buffer.Load(), c.Share()-c.filter.Load().bytes()
 	full := old.bytes()+sizeOf(list) > limit
-	b := old.with(list, full, c.mayBeStored)
-	c.buffer.Store(&b)
+	b, merged := old.merge(list, full, c.mayBeStored)
+	size := b.bytes() + sizeOf(merged)
 	if full { // a buffer that stayed nearly full would be merged at each checkpoint
 		limit -= limit / 8
 	}
-	if c.countBuffer(b.bytes()) > c.store.memory/4 { // idle copies have kept buffers from a time with larger shares
+	if c.countBuffer(size) > c.store.memory/4 { // idle copies have kept buffers from a time with larger shares
 		limit = minShare - c.filter.Load().bytes()
 	}
-	if b.bytes() <= limit {
-		return nil
+	if size > max(limit, 0) {
+		return c.replaceBuffer(ctx, append(b.cursor(), merged), size)
 	}
-	return c.emptyBuffer(ctx)
+	if len(merged) > 0 {
+		b = append(b, newRun(merged))
+	}
+	c.buffer.Store(&b)
+	return nil
 }
 
 // countBuffer records the size of the copy's buffer, and returns the size of all buffers.
@@ -110,8 +114,13 @@ func (c *Copy) emptyBuffer(ctx context.Context) error {
 	if b.bytes() == 0 {
 		return nil
 	}
-	batch := &Batch{copy: c, batch: c.store.db.newChanges(int(b.bytes()))}
-	for all := b.cursor(); all.first() != nil; {
+	return c.replaceBuffer(ctx, b.cursor(), b.bytes())
+}
+
+// replaceBuffer writes changes of a size to the database, and empties the buffer, whose effect they must include.
+func (c *Copy) replaceBuffer(ctx context.Context, all cursor, size int64) error {
+	batch := &Batch{copy: c, batch: c.store.db.newChanges(int(size))}
+	for all.first() != nil {
 		next := all.take()
 		batch.Set(next.key, next.value)
 	}
@@ -134,7 +143,7 @@ type Batch struct {
 // NewBatch returns an empty batch. It bypasses the buffer.
 func (c *Copy) NewBatch() *Batch { return &Batch{copy: c, batch: c.store.db.newChanges(0)} }
 
-// Set copies a change. A nil value deletes.
+// Set copies a change into a result of NewBatch. A nil value deletes.
 func (b *Batch) Set(key, value []byte) {
 	b.key = append(append(b.key[:0], b.copy.prefix...), key...)
 	f := b.copy.filter.Load()
