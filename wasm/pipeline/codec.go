@@ -284,7 +284,7 @@ func (r *run) encode(i int, made *record.Record, routed bool) error {
 			return nil
 		}
 	}
-	if d.passer != nil && d.passer.PassesOutput(original) {
+	if d.passer != nil && len(d.values) == 0 && d.passer.PassesOutput(original) { // an inherited value may lie in d.values
 		return nil
 	}
 	value, index, err := d.encodeValue(&r.out.parses, i, made.Value, original)

@@ -44,7 +44,7 @@ func TestEncodedValuesCountDuringACall(t *testing.T) {
 	}
 }
 
-// quotingCodec passes the values that begin with "e", and the outputs made from them. It counts the others.
+// quotingCodec passes the values that begin with "e", and the outputs made from them. It counts its conversions.
 type quotingCodec struct{ decoded, encoded int }
 
 func (*quotingCodec) PassesInput(value []byte) bool     { return value[0] == 'e' }
@@ -56,8 +56,10 @@ func (c *quotingCodec) Decode(dst, value []byte) ([]byte, error) {
 	return append(dst, value[1:]...), nil
 }
 
-func (c *quotingCodec) Encode(made, _ []byte) ([]byte, error) {
-	c.encoded++
+func (c *quotingCodec) Encode(made, original []byte) ([]byte, error) {
+	if c.encoded++; c.PassesOutput(original) {
+		return made, nil
+	}
 	return append([]byte("'"), made...), nil
 }
 
@@ -67,6 +69,10 @@ func TestACodecConvertsOnlyTheValuesThatItDoesNotPass(t *testing.T) {
 		Module: "commands", Version: 1, Hash: f.shelf.put(wasmtest.Commands(0)), NewCodec: func(context.Context) Codec { return codec },
 	})
 	var out Result
+	if err := p.Run(t.Context(), input("ex", "ey"), &out); err != nil || len(out.Own) != 2 || *codec != (quotingCodec{}) {
+		t.Fatalf("%d values after %+v: %v", len(out.Own), *codec, err)
+	}
+	// The outputs of a call with a decoded value are all copied, because the next call reuses its memory.
 	if err := p.Run(t.Context(), input("ex", "'ey", "ez"), &out); err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +80,7 @@ func TestACodecConvertsOnlyTheValuesThatItDoesNotPass(t *testing.T) {
 	for _, e := range out.Own {
 		values = append(values, string(e.Value))
 	}
-	if !slices.Equal(values, []string{"e", "'e", "e"}) || *codec != (quotingCodec{1, 1}) {
+	if !slices.Equal(values, []string{"e", "'e", "e"}) || *codec != (quotingCodec{1, 3}) {
 		t.Errorf("the values are %q after %+v", values, *codec)
 	}
 }
