@@ -46,7 +46,8 @@ impl Program {
     pub fn search(&self, text: &[u8], from: usize, slots: &mut [usize]) -> Outcome {
         slots.fill(UNSET);
         let mut search = Search { nodes: &self.0, text, slots, steps: MAX_STEPS };
-        for start in from..=text.len() {
+        let anchored = matches!(self.0[..], [Node::Jump(_), Node::Start, ..]);
+        for start in from..=if anchored { from } else { text.len() } {
             search.slots[0] = start;
             let matches = text.get(start).is_none_or(u8::is_ascii).then(|| search.matches(0, start));
             match matches.flatten() {

@@ -1,4 +1,4 @@
-//! Regular expressions. The library takes tens of nanoseconds per byte, so a search skips to the first place at which a
+//! Regular expressions. The library is slow in a module, so a search skips to the first place at which a
 //! match can begin, and tries `backtrack` first.
 
 use crate::backtrack::{Outcome, Program, UNSET};
