@@ -60,7 +60,7 @@ type PartitionerOptions struct {
 	// Skip, if set, leaves out a record that its partition has already.
 	Skip func(number int32, index int) (bool, error)
 
-	// Pooled saves a copy of each uncompressed batch. The batches are then valid until Outputs.Release.
+	// Pooled saves a copy of most uncompressed batches. The batches are then valid until Outputs.Release.
 	Pooled bool
 
 	// oversize accepts a record above max.message.bytes, in a batch of its own.
@@ -256,11 +256,19 @@ func (p *Partitioner) seal(o *openBatch) error {
 	return nil
 }
 
-// build encodes an open batch, and gives up its builder unless it fails.
+// maxLentFactor keeps a small batch from holding a large builder while its append waits.
+const maxLentFactor = 8
+
+// build encodes an open batch. Its builder must not be used afterward.
 func (p *Partitioner) build(o *openBatch) ([]byte, error) {
 	if p.options.Pooled && o.codec == record.CodecNone && o.builder.Bytes() <= min(p.topic.MaxMessageBytes, limits.MaxBatchBytes) {
-		p.lent = append(p.lent, o.builder)
-		return o.builder.Finish(nil)
+		data, err := o.builder.Finish(nil)
+		if cap(data) <= maxLentFactor*len(data) {
+			p.lent = append(p.lent, o.builder)
+			return data, err
+		}
+		defer builders.Put(o.builder)
+		return slices.Clone(data), err
 	}
 	var room []byte
 	if o.codec == record.CodecNone {
