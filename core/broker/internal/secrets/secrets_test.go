@@ -205,6 +205,28 @@ func TestFrozenSecretAndMissingKey(t *testing.T) {
 	c.set(1, "token", "two", newKey)
 }
 
+// A broker that does not respond may or may not have the key, so neither a change nor a final refusal is right.
+func TestFrozenSecretWhoseKeyMayBeLost(t *testing.T) {
+	c := start(t, 3, oldKey)
+	brokertest.MakeTopic(t, c.brokers[0], "orders", 1)
+	c.set(0, "token", "one", oldKey)
+	stage := brokertest.Commands(t, c.brokers[0])
+	stage.Config = []byte(`{"key":{"$secret":"token"}}`)
+	brokertest.SetPipeline(t, c.brokers[0], "orders", stage)
+	for i := range c.brokers {
+		c.restart(i, newKey)
+	}
+	c.await(3, api.EncryptionPending, "no broker has key "+c.idOf(oldKey))
+	brokertest.CloseBroker(t, c.brokers[2])
+	replicatest.Await(t, "the refusal names the broker", func() bool {
+		_, _, err := c.brokers[0].Security().PutSecret(t.Context(), "token", api.SecretSpec{Value: "two"})
+		if err == nil || !errcode.From(err).Retriable() {
+			t.Fatalf("got %v, want a retriable error", err)
+		}
+		return strings.Contains(err.Error(), "broker 3 does not respond")
+	})
+}
+
 func TestOlderBrokerPreventsEncryption(t *testing.T) {
 	c := start(t, 3)
 	brokertest.CloseBroker(t, c.brokers[2])

@@ -89,5 +89,9 @@ func (s *Service) putEncrypted(ctx context.Context, v survey, keyID, name, value
 		put.Replaces = new(old.Revision)
 		return s.Changes.Serve(ctx, put, "")
 	}
-	return s.Changes.Spread(ctx, put)
+	result, err := s.Changes.Spread(ctx, put)
+	if errcode.Is(err, errcode.SecretInUse) && old.KeyID != "" && v.holder(old.KeyID) == "" && len(v.silent) > 0 {
+		err = errcode.New(errcode.NotLeaderOrFollower, "cannot tell whether the key of secret %s is lost: %s", name, v.silence(v.silent[0]))
+	}
+	return result, err
 }
