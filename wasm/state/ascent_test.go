@@ -26,7 +26,7 @@ func (b *countingBase) Scan(from, to string, visit func(key, value []byte) bool)
 func evenKeys(n int) (*Table, *countingBase) {
 	base := &countingBase{mapBase: mapBase{}}
 	for i := 0; i < n; i += 2 {
-		base.mapBase[prefixOf("s", kindValue)+string(numbered(i))] = appendValue(nil, numbered(i), never)
+		base.mapBase[prefixOf("s", kindValue)+string(numbered(i))] = append(appendHeader(nil, never), numbered(i)...)
 	}
 	return NewTable(base, Usage{Keys: int64(len(base.mapBase))}), base
 }

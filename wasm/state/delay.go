@@ -39,8 +39,7 @@ func (s *Stage) lastTimer() int64 {
 	low, high := int64(1), int64(math.MaxInt64)
 	for low < high {
 		middle := high - (high-low)/2
-		from := string(s.timerKey(nil, middle))
-		if _, found := s.table.first(&s.table.timers, from, s.timersEnd, func([]byte) bool { return true }); found != nil {
+		if s.firstTimer(s.timerKey(nil, middle)) != nil {
 			low = middle
 		} else {
 			high = middle - 1

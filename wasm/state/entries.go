@@ -69,30 +69,28 @@ func (s *entrySet) count() int { return len(s.all) - len(s.removed) }
 func (s *entrySet) heldBytes() int { return s.held + entryBytes*len(s.all) }
 func (s *entrySet) usedBytes() int { return s.used + entryBytes*s.count() }
 
-func hashOf(key []byte) uint32 { return uint32(maphash.Bytes(keySeed, key)) }
-
-// find returns 0 if the key has no entry.
-func (s *entrySet) find(key []byte) entryID {
-	if s.last != 0 && bytes.Equal(s.bytes(s.at(s.last).key), key) || len(s.slots) == 0 {
-		return s.last
+// find returns 0 and the hash for insert if the key has no entry.
+func (s *entrySet) find(key []byte) (id entryID, hash uint32) {
+	if s.last != 0 && bytes.Equal(s.bytes(s.at(s.last).key), key) {
+		return s.last, 0
 	}
-	hash, mask := hashOf(key), uint32(len(s.slots)-1)
-	for i := hash & mask; s.slots[i].id != 0; i = (i + 1) & mask {
+	hash, mask := uint32(maphash.Bytes(keySeed, key)), uint32(len(s.slots)-1)
+	for i := hash & mask; len(s.slots) > 0 && s.slots[i].id != 0; i = (i + 1) & mask {
 		if s.slots[i].hash != hash {
 			continue
 		}
 		if e := s.at(s.slots[i].id); bytes.Equal(s.bytes(e.key), key) {
 			s.last, e.recent = s.slots[i].id, true
-			return s.last
+			return s.last, hash
 		}
 	}
-	return 0
+	return 0, hash
 }
 
 // insert copies a key that has no entry, and its value in the base.
-func (s *entrySet) insert(key, value []byte) entryID {
+func (s *entrySet) insert(key []byte, hash uint32, value []byte) entryID {
 	_, kind, _ := split(key)
-	s.last = s.put(entry{hash: hashOf(key), kind: kind, stored: value != nil, recent: true}, key, value)
+	s.last = s.put(entry{hash: hash, kind: kind, stored: value != nil, recent: true}, key, value)
 	return s.last
 }
 

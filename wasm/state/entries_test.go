@@ -42,11 +42,11 @@ func TestEntriesAreFoundAfterRemovals(t *testing.T) {
 		r, model := rand.New(rand.NewPCG(3, uint64(keys))), map[string]entryID{}
 		for n := range 100_000 {
 			key := fmt.Append(nil, n/10_000, "/", r.IntN(keys))
-			switch id := s.find(key); {
+			switch id, hash := s.find(key); {
 			case id != model[string(key)]:
 				t.Fatalf("key %s has the entry %d, want %d", key, id, model[string(key)])
 			case id == 0:
-				model[string(key)] = s.insert(key, nil)
+				model[string(key)] = s.insert(key, hash, nil)
 			default:
 				s.remove(id)
 				delete(model, string(key))
@@ -60,10 +60,14 @@ func TestEntriesAreFoundAfterRemovals(t *testing.T) {
 
 func TestCompactionKeepsRecentValues(t *testing.T) {
 	var s entrySet
-	for n := range 100 {
-		s.insert(numbered(n), bytes.Repeat([]byte{byte(n)}, 1000))
+	insert := func(key, value []byte) {
+		_, hash := s.find(key)
+		s.insert(key, hash, value)
 	}
-	if s.insert([]byte("absent"), nil); !s.compact(math.MaxInt) || s.count() != 100 {
+	for n := range 100 {
+		insert(numbered(n), bytes.Repeat([]byte{byte(n)}, 1000))
+	}
+	if insert([]byte("absent"), nil); !s.compact(math.MaxInt) || s.count() != 100 {
 		t.Fatalf("%d of 100 values are left", s.count())
 	}
 	for n := 90; n < 100; n++ {
@@ -73,7 +77,7 @@ func TestCompactionKeepsRecentValues(t *testing.T) {
 		t.Fatalf("%d values use %d bytes", s.count(), s.usedBytes())
 	}
 	for n := 90; n < 100; n++ {
-		if id := s.find(numbered(n)); id == 0 || !bytes.Equal(s.bytes(s.at(id).value), bytes.Repeat([]byte{byte(n)}, 1000)) {
+		if id, _ := s.find(numbered(n)); id == 0 || !bytes.Equal(s.bytes(s.at(id).value), bytes.Repeat([]byte{byte(n)}, 1000)) {
 			t.Errorf("value %d is lost", n)
 		}
 	}

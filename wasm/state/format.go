@@ -33,11 +33,12 @@ func appendTime(b []byte, t int64) []byte { return binary.BigEndian.AppendUint64
 
 func timeOf(b []byte) int64 { return int64(binary.BigEndian.Uint64(b) ^ 1<<63) }
 
-func appendValue(b, value []byte, expires int64) []byte {
+// appendHeader appends what precedes a module's value.
+func appendHeader(b []byte, expires int64) []byte {
 	if expires == never {
-		return append(append(b, permanent), value...)
+		return append(b, permanent)
 	}
-	return append(appendTime(append(b, expiring), expires), value...)
+	return appendTime(append(b, expiring), expires)
 }
 
 func decodeValue(stored []byte) (value []byte, expires int64) {

@@ -6,43 +6,44 @@ import (
 	"github.com/RaduBerinde/btreemap"
 )
 
-// order serves the scans of one kind of keys. Changed entries are sorted only when a scan needs them.
+// order serves the scans of one kind of keys. It has all changed entries with values, and may have unchanged ones. In a complete
+// table it has all. They are sorted only when a scan needs them.
 type order struct {
-	kind     byte
-	list     listSet   // stands for pending
-	pending  []entryID // has the changed entries with values that sorted lacks
-	sorted   index
-	ahead    readAhead
-	from, to []byte // of the current search
+	kind    byte
+	list    listSet   // stands for pending
+	pending []entryID // has the entries that sorted lacks
+	sorted  index
+	ahead   readAhead
 }
 
-// note must follow each change that leaves an entry with a value.
-func (o *order) note(id entryID, e *entry) {
-	if !e.sorted {
+// note must follow each change of an entry's value.
+func (o *order) note(entries *entrySet, id entryID) {
+	switch e := entries.at(id); {
+	case e.value.present() && !e.sorted:
 		e.join(o.list, &o.pending, id)
+	case !e.value.present() && e.sorted:
+		o.sorted.remove(entries.bytes(e.key))
+		e.sorted = false
 	}
 }
 
-// first returns the first changed entry with from <= key < to that has a value and is accepted, or 0.
-func (o *order) first(entries *entrySet, from, to string, accept func(value []byte) bool) entryID {
+// first returns the first entry with from <= key < to whose value is accepted, or 0.
+func (o *order) first(entries *entrySet, from, to []byte, accept func(value []byte) bool) entryID {
 	for _, id := range o.pending {
 		e := entries.at(id)
-		if e.lists &^= o.list; e.kind == o.kind && e.dirty && e.value.present() {
+		if e.lists &^= o.list; e.kind == o.kind && e.value.present() {
 			o.sorted.add(entries.bytes(e.key), id)
 			e.sorted = true
 		}
 	}
-	o.pending, o.from, o.to = o.pending[:0], append(o.from[:0], from...), append(o.to[:0], to...)
-	return o.sorted.first(o.from, o.to, func(id entryID) bool {
-		value := entries.at(id).value
-		return value.present() && accept(entries.bytes(value))
-	})
+	o.pending = o.pending[:0]
+	return o.sorted.first(entries, from, to, accept)
 }
 
-func (o *order) reset() {
+// forget must follow a compaction of the entries.
+func (o *order) forget() {
 	o.pending = nil
 	o.sorted.clear()
-	o.ahead.reset()
 }
 
 // index orders entries by key. It is an interface so that the packages that use a Table do not compile the generic
@@ -51,8 +52,7 @@ type index interface {
 	// add does not copy the key.
 	add(key []byte, id entryID)
 	remove(key []byte)
-	// first returns the first entry with from <= key < to that is accepted, or 0.
-	first(from, to []byte, accept func(entryID) bool) entryID
+	first(entries *entrySet, from, to []byte, accept func(value []byte) bool) entryID
 	clear()
 }
 
@@ -66,9 +66,9 @@ func (i treeIndex) add(key []byte, id entryID) { i.tree.ReplaceOrInsert(key, id)
 func (i treeIndex) remove(key []byte)          { i.tree.Delete(key) }
 func (i treeIndex) clear()                     { i.tree.Clear(false) }
 
-func (i treeIndex) first(from, to []byte, accept func(entryID) bool) entryID {
+func (i treeIndex) first(entries *entrySet, from, to []byte, accept func(value []byte) bool) entryID {
 	for _, id := range i.tree.Ascend(btreemap.GE(from), btreemap.LT(to)) {
-		if accept(id) {
+		if accept(entries.bytes(entries.at(id).value)) {
 			return id
 		}
 	}

@@ -10,7 +10,8 @@ type Stage struct {
 	values, timers string // key prefixes
 	timersEnd      string // the first key after the timers
 	clockKey       []byte
-	key            []byte // scratch
+	key, end       []byte                   // scratch
+	isLive         func(stored []byte) bool // live, without an allocation for each scan
 	clock
 	lowered    lowering
 	recordTime int64 // of the current call, if it began with BeginHeld
@@ -30,7 +31,7 @@ func (t *Table) Stage(name string) *Stage {
 		table: t, values: prefixOf(name, kindValue), timers: prefixOf(name, kindTimer),
 		clockKey: []byte(prefixOf(name, kindClock)), recordTime: unknown, Counters: Counters{table: t, prefix: prefixOf(name, kindCount)},
 	}
-	s.timersEnd = behind(s.timers)
+	s.timersEnd, s.isLive = behind(s.timers), s.live
 	s.clock = clock{time: unknown, seen: unknown, timerFrom: s.timers, timerAt: unknown}
 	if stored := t.get(s.clockKey); stored != nil {
 		s.decode(stored)
@@ -125,7 +126,7 @@ func (s *Stage) Put(key, value []byte, ttl int64) {
 		expires = never
 	}
 	var head [1 + timeBytes]byte
-	s.set(s.valueKey(key), appendValue(head[:0], nil, expires), value)
+	s.set(s.valueKey(key), appendHeader(head[:0], expires), value)
 }
 
 // Delete removes a value, if there is one.
@@ -133,16 +134,15 @@ func (s *Stage) Delete(key []byte) { s.set(s.valueKey(key), nil, nil) }
 
 // First returns the first entry with from <= key < to. An empty to means no upper bound. See Get for the value.
 func (s *Stage) First(from, to []byte) (key, value []byte, found bool) {
-	end := s.values + string(to)
-	if len(to) == 0 {
-		end = behind(s.values)
+	if s.end = append(append(s.end[:0], s.values...), to...); len(to) == 0 {
+		s.end = append(s.end[:0], behind(s.values)...)
 	}
-	storedKey, stored := s.table.first(&s.table.values, s.values+string(from), end, s.live)
+	storedKey, stored := s.table.first(&s.table.values, s.valueKey(from), s.end, s.isLive)
 	if stored == nil {
 		return nil, nil, false
 	}
 	value, _ = decodeValue(stored)
-	return []byte(storedKey[len(s.values):]), value, true
+	return bytes.Clone(storedKey[len(s.values):]), value, true
 }
 
 // behind is the first key after those that start with a stage's prefix.
@@ -175,13 +175,21 @@ func (s *Stage) PopTimer() (key []byte, at int64, due bool) {
 	return stored[len(s.timers)+timeBytes:], s.timerAt, true
 }
 
+// firstTimer returns the stored key of the first timer that is not before from, or nil.
+func (s *Stage) firstTimer(from []byte) []byte {
+	s.end = append(s.end[:0], s.timersEnd...)
+	key, _ := s.table.first(&s.table.timers, from, s.end, func([]byte) bool { return true })
+	return key
+}
+
 // findTimer moves timerFrom and timerAt to the first timer, and reports whether there is one.
 func (s *Stage) findTimer() bool {
-	first, value := s.table.first(&s.table.timers, s.timerFrom, s.timersEnd, func([]byte) bool { return true })
-	if value == nil {
+	s.key = append(s.key[:0], s.timerFrom...)
+	first := s.firstTimer(s.key)
+	if first == nil {
 		s.timerFrom, s.timerAt = s.timersEnd, never
 		return false
 	}
-	s.timerFrom, s.timerAt = first, timeOf([]byte(first[len(s.timers):][:timeBytes]))
+	s.timerFrom, s.timerAt = string(first), timeOf(first[len(s.timers):])
 	return true
 }

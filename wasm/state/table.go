@@ -25,9 +25,11 @@ type Usage struct {
 }
 
 const (
-	// CheckpointBytes is the size of the changed keys and values at which a table is full.
+	// CheckpointBytes is half the size of the changes at which a table is full.
 	CheckpointBytes = 8 << 20
-	defaultLimit    = 32 << 20
+	// framingBytes is what a change counts for besides its key and value.
+	framingBytes = 16
+	defaultLimit = 32 << 20
 )
 
 // Table is the state of all stages of a pipeline in one source partition. Not safe for concurrent use.
@@ -80,7 +82,9 @@ func (t *Table) Held() int { return t.entries.heldBytes() }
 func (t *Table) SetLimit(bytes int) { t.limit = bytes }
 
 // Full reports that a checkpoint is due. A full table still accepts changes.
-func (t *Table) Full() bool { return t.Held() >= t.limit || t.changed >= CheckpointBytes }
+func (t *Table) Full() bool {
+	return t.Held() >= t.limit || t.changed+framingBytes*len(t.dirty) >= 2*CheckpointBytes
+}
 
 func (t *Table) fail(err error) {
 	if t.err == nil {
@@ -104,13 +108,13 @@ func (t *Table) read(key []byte) []byte {
 }
 
 func (t *Table) get(key []byte) []byte {
-	id := t.entries.find(key)
+	id, hash := t.entries.find(key)
 	switch {
 	case id != 0:
 	case t.complete:
 		return nil
 	case t.Held() < t.limit+CheckpointBytes: // unlike changes, reads have no limit per call
-		id = t.entries.insert(key, t.read(key))
+		id = t.entries.insert(key, hash, t.read(key))
 	default:
 		return bytes.Clone(t.read(key))
 	}
@@ -121,9 +125,9 @@ func (t *Table) get(key []byte) []byte {
 func (t *Table) set(key, value []byte) { t.setBlock(key, t.entries.add(value, nil)) }
 
 func (t *Table) setBlock(key []byte, value block) {
-	id := t.entries.find(key)
+	id, hash := t.entries.find(key)
 	if id == 0 && (value.present() || !t.complete) {
-		id = t.entries.insert(key, t.read(key))
+		id = t.entries.insert(key, hash, t.read(key))
 	}
 	if id == 0 {
 		return
@@ -147,9 +151,7 @@ func (t *Table) replace(id entryID, value block) {
 	t.changed += int(value.size) - int(e.value.size)
 	e.value = value
 	t.count(e, 1)
-	if o := t.orderOf(e); o != nil && value.present() {
-		o.note(id, e)
-	}
+	t.noteOrder(id)
 }
 
 func (t *Table) count(e *entry, sign int64) {
@@ -163,43 +165,49 @@ func (t *Table) count(e *entry, sign int64) {
 	}
 }
 
-// orderOf returns nil for an entry that no scan finds.
-func (t *Table) orderOf(e *entry) *order {
-	switch e.kind {
+func (t *Table) noteOrder(id entryID) {
+	switch t.entries.at(id).kind {
 	case kindValue:
-		return &t.values
+		t.values.note(&t.entries, id)
 	case kindTimer:
-		return &t.timers
+		t.timers.note(&t.entries, id)
 	}
-	return nil
 }
 
-// first returns the first entry with from <= key < to whose value is accepted. The value is nil if there is none.
-func (t *Table) first(o *order, from, to string, accept func(value []byte) bool) (key string, value []byte) {
-	if from >= to {
-		return "", nil
+// first returns the first entry with from <= key < to whose value is accepted. The value is nil if there is none. The key is
+// valid until the next change.
+func (t *Table) first(o *order, from, to []byte, accept func(value []byte) bool) (key, value []byte) {
+	if bytes.Compare(from, to) >= 0 {
+		return nil, nil
 	}
-	end := to
+	before := to
 	if id := o.first(&t.entries, from, to, accept); id != 0 {
 		e := t.entries.at(id)
-		key, value = string(t.entries.bytes(e.key)), t.entries.bytes(e.value)
-		to = key
+		key, value = t.entries.bytes(e.key), t.entries.bytes(e.value)
+		before = key
 	}
-	if t.base == nil || from == to {
-		return key, value
+	if !t.complete && !bytes.Equal(from, before) {
+		if storedKey, stored := t.firstStored(&o.ahead, string(from), string(before), string(to), accept); stored != nil {
+			return storedKey, stored
+		}
 	}
-	t.fail(o.ahead.scan(t.base, from, to, end, func(k, v []byte) bool {
+	return key, value
+}
+
+// firstStored is first for the unchanged entries of the base. It may read ahead up to end.
+func (t *Table) firstStored(ahead *readAhead, from, to, end string, accept func(value []byte) bool) (key, value []byte) {
+	t.fail(ahead.scan(t.base, from, to, end, func(k, v []byte) bool {
 		if t.isDirty(k) || !accept(v) {
 			return true
 		}
-		key, value = string(k), bytes.Clone(v)
+		key, value = bytes.Clone(k), bytes.Clone(v)
 		return false
 	}))
 	return key, value
 }
 
 func (t *Table) isDirty(key []byte) bool {
-	id := t.entries.find(key)
+	id, _ := t.entries.find(key)
 	return id != 0 && t.entries.at(id).dirty
 }
 
@@ -231,9 +239,6 @@ func (t *Table) Commit() {
 		e := t.entries.at(c.entry)
 		if !e.dirty || e.stored || e.value.present() {
 			continue
-		}
-		if e.sorted {
-			t.orderOf(e).sorted.remove(t.entries.bytes(e.key))
 		}
 		t.changed -= int(e.key.size)
 		t.entries.remove(c.entry) // it was created and deleted since the last checkpoint
@@ -272,21 +277,31 @@ func (t *Table) Changed() int { return len(t.dirty) }
 // nearly full.
 func (t *Table) Checkpointed() {
 	t.Commit()
-	t.values.reset()
-	t.timers.reset()
+	t.values.ahead.reset()
+	t.timers.ahead.reset()
 	for _, id := range t.dirty {
 		e := t.entries.at(id)
 		deleted := e.dirty && !e.value.present()
-		if e.dirty, e.stored, e.sorted, e.lists = false, e.value.present(), false, 0; deleted {
+		if e.dirty, e.stored, e.lists = false, e.value.present(), e.lists&^inChanges; deleted {
 			t.entries.remove(id)
 		}
 	}
 	t.dirty, t.changed, t.undo, t.reads = nil, 0, undoLog{}, ascent{}
 	switch used, held := t.entries.usedBytes(), t.Held(); {
 	case used >= t.limit/4*3:
-		t.complete = (t.entries.compact(t.limit/2) || t.base == nil) && t.complete
+		t.compact(t.limit / 2)
 	case held >= t.limit || held > 4*used+maxChunkBytes:
-		t.entries.compact(math.MaxInt)
+		t.compact(math.MaxInt)
+	}
+}
+
+// compact evicts values until the entries use a size.
+func (t *Table) compact(size int) {
+	t.complete = (t.entries.compact(size) || t.base == nil) && t.complete
+	t.values.forget()
+	t.timers.forget()
+	for id := entryID(1); t.complete && int(id) <= t.entries.count(); id++ {
+		t.noteOrder(id)
 	}
 }
 
@@ -310,8 +325,8 @@ func (t *Table) Sweep(entries, maxHeld int) {
 		if t.isDirty(key) || t.Stage(string(stage)).live(value) {
 			return true
 		}
-		if t.entries.find(key) == 0 {
-			t.entries.insert(key, value)
+		if id, hash := t.entries.find(key); id == 0 {
+			t.entries.insert(key, hash, value)
 		}
 		t.set(key, nil)
 		return true

@@ -130,7 +130,7 @@ func checkpoint(t *rapid.T, table *Table, base mapBase) {
 			t.Fatalf("%q=%q is not valid", key, value)
 		}
 	}
-	table.SetLimit(rapid.SampledFrom([]int{1, defaultLimit}).Draw(t, "limit"))
+	table.SetLimit(rapid.OneOf(rapid.Just(defaultLimit), rapid.IntRange(0, 4000)).Draw(t, "limit"))
 	table.Checkpointed()
 	counted := NewTable(nil, Usage{})
 	for key, value := range base {
@@ -156,7 +156,6 @@ func TestTableMatchesModel(t *testing.T) {
 				table.Rollback(mark)
 				continue
 			case 1:
-				table.SetLimit(rapid.IntRange(0, 4000).Draw(t, "limit"))
 				checkpoint(t, table, base)
 			case 2:
 				checkpoint(t, table, base)
@@ -172,10 +171,20 @@ func TestTableWithAllValuesDoesNotReadItsBase(t *testing.T) {
 	table := NewTable(base, Usage{})
 	s := table.Stage("s")
 	s.Put([]byte("a"), []byte("1"), 0)
+	s.SetTimer(nil, 7)
 	maps.Insert(base.mapBase, table.Changes())
 	table.Checkpointed()
 	if _, found := s.Get([]byte("b")); found || base.gets > 0 {
 		t.Errorf("an absent key: found %t after %d reads", found, base.gets)
+	}
+	for _, step := range []string{"checkpoint", "compaction"} {
+		base.scans = 0
+		if key, _, _ := s.First(nil, nil); string(key) != "a" || s.NextTimer() != 7 || base.scans > 0 {
+			t.Errorf("after a %s: the first key is %q and the first timer %d, after %d scans", step, key, s.NextTimer(), base.scans)
+		}
+		table.compact(math.MaxInt)
+		table.Rollback(0) // a stage remembers its first timer
+		s = table.Stage("s")
 	}
 	table.SetLimit(0)
 	table.Checkpointed()
@@ -186,8 +195,25 @@ func TestTableWithAllValuesDoesNotReadItsBase(t *testing.T) {
 	}
 }
 
+// A checkpoint is one message between brokers, so its size is bounded whatever the memory is.
+func TestChangesFillATableWithAnyLimit(t *testing.T) {
+	for _, valueBytes := range []int{10, 1 << 20} {
+		table, size := NewTable(mapBase{}, Usage{}), 0
+		table.SetLimit(math.MaxInt / 2)
+		for n := 0; !table.Full(); n++ {
+			table.Stage("s").Put(numbered(n), make([]byte, valueBytes), 0)
+		}
+		for key, value := range table.BorrowChanges() {
+			size += framingBytes + len(key) + len(value)
+		}
+		if excess := size - 2*CheckpointBytes; excess < 0 || excess > 1000+valueBytes {
+			t.Errorf("values of %d bytes fill the table with %d bytes", valueBytes, size)
+		}
+	}
+}
+
 func TestSweepFreesExpiredValues(t *testing.T) {
-	base := mapBase{"s\x00c": appendTime(nil, 10), "s\x00ka": appendValue(nil, nil, 10), "s\x00kb": appendValue(nil, nil, 11)}
+	base := mapBase{"s\x00c": appendTime(nil, 10), "s\x00ka": appendHeader(nil, 10), "s\x00kb": appendHeader(nil, 11)}
 	table := NewTable(base, Usage{Bytes: 37, Expiring: 2, Keys: 3})
 	table.Sweep(10, math.MaxInt)
 	if changes := maps.Collect(table.Changes()); len(changes) != 1 || table.Usage() != (Usage{Bytes: 24, Expiring: 1, Keys: 2}) {
