@@ -201,8 +201,8 @@ func (a *assembly) openState() (err error) {
 	}
 	state := cmp.Or(a.opts.StateMemoryBytes, a.opts.Admission.Plan().Size(admission.State))
 	memory := admission.NewPlan(admission.Settings{Sizes: map[string]int64{admission.State: state}})
-	if a.stateStore, err = statestore.Open(derivations, state, a.logger); err == nil {
-		a.tableStore, err = statestore.Open(tables, memory.Size(admission.Tables), a.logger)
+	if a.stateStore, err = statestore.Open(derivations, statestore.StateBudget(state), a.logger); err == nil {
+		a.tableStore, err = statestore.Open(tables, statestore.EvenBudget(memory.Size(admission.Tables)), a.logger)
 	}
 	return err
 }

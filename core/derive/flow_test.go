@@ -87,7 +87,7 @@ type flow struct {
 func (b *builtins) newFlow(t *testing.T, topics map[string]int) *flow {
 	t.Helper()
 	logger := slog.New(slog.DiscardHandler)
-	states, err := statestore.Open("", 8<<20, logger)
+	states, err := statestore.Open("", statestore.StateBudget(8<<20), logger)
 	f := &flow{cluster: newCluster(topics), t: t, timeouts: map[string]int64{}}
 	f.check(err)
 	f.image.Store(metadata.NewImage())

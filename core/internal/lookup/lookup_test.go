@@ -86,7 +86,7 @@ func newFixture(tb testing.TB, dir string, o Options) *fixture {
 	f.must(err)
 	o.Log, o.Image, o.Logger = f.scriptedLog, func() *metadata.Image { return image }, slog.New(slog.DiscardHandler)
 	o.Unpack = record.NewBudget(admission.Default().Unpack)
-	o.Store, err = statestore.Open(dir, 256<<20, o.Logger)
+	o.Store, err = statestore.Open(dir, statestore.EvenBudget(256<<20), o.Logger)
 	f.must(err)
 	f.manager = NewManager(o)
 	tb.Cleanup(func() {

@@ -2,9 +2,8 @@ package statestore
 
 import (
 	"bytes"
+	"math"
 	"slices"
-	"sort"
-	"sync/atomic"
 )
 
 // bufferedBytes is about the memory that a buffered change takes besides its key and value.
@@ -27,13 +26,12 @@ type run struct {
 	size    int64
 }
 
-// newRun takes ownership of sorted changes, and copies their bytes to one allocation.
-func newRun(changes []change) run {
+// newRun takes ownership of sorted changes of a size, and copies their bytes to one allocation.
+func newRun(changes []change, size int64) run {
 	if cap(changes) > len(changes)+len(changes)/8 {
 		changes = slices.Clone(changes)
 	}
-	r := run{changes: changes, size: sizeOf(changes)}
-	r.keys = &filter{words: make([]atomic.Uint64, 1+len(changes)*2*filterBitsPerKey/64)}
+	r := run{changes: changes, keys: newFilter(2*int64(len(changes)), math.MaxInt64), size: size}
 	data := make([]byte, 0, r.size-int64(bufferedBytes*len(changes)))
 	keep := func(b []byte) []byte {
 		if b == nil {
@@ -50,8 +48,8 @@ func newRun(changes []change) run {
 }
 
 // search returns the index of the first change that is not before a key.
-func (r run) search(key string) int {
-	return sort.Search(len(r.changes), func(i int) bool { return string(r.changes[i].key) >= key })
+func (r run) search(key []byte) (at int, found bool) {
+	return slices.BinarySearchFunc(r.changes, change{key: key}, byKey)
 }
 
 // buffer holds the changes of checkpoints that the database does not have yet. Unlike Pebble's memtable, a full one keeps only the last
@@ -72,7 +70,7 @@ func (b buffer) get(key []byte) (value []byte, found bool) {
 		if !r.keys.mayHave(key) {
 			continue
 		}
-		if at, found := slices.BinarySearchFunc(r.changes, change{key: key}, byKey); found {
+		if at, found := r.search(key); found {
 			return r.changes[at].value, true
 		}
 	}
@@ -81,22 +79,22 @@ func (b buffer) get(key []byte) (value []byte, found bool) {
 
 func byKey(a, b change) int { return bytes.Compare(a.key, b.key) }
 
-// merge sorts further changes, and merges them with the runs that are not much larger, or with all. It also returns the other runs.
-// A deletion is kept only if one of those or the database may have its key.
-func (b buffer) merge(changes []change, all bool, mayBeStored func(key []byte) bool) (older buffer, merged []change) {
+// merge sorts further changes, and merges them with the runs that are not much larger, or with all if the buffer is full: above a
+// limit. It also returns the other runs. A deletion is kept only if one of those or the database may have its key.
+func (b buffer) merge(changes []change, limit int64, mayBeStored func(key []byte) bool) (older buffer, merged []change, full bool) {
 	slices.SortFunc(changes, byKey)
-	n, count := len(b), len(changes)
-	for size := sizeOf(changes); n > 0 && (all || b[n-1].size <= 2*size); n-- {
+	n, count, size := len(b), len(changes), sizeOf(changes)
+	for full = b.bytes()+size > limit; n > 0 && (full || b[n-1].size <= 2*size); n-- {
 		size, count = size+b[n-1].size, count+len(b[n-1].changes)
 	}
 	older, merged = slices.Clone(b[:n]), make([]change, 0, count)
-	for rest := append(b[n:].cursor(), changes); rest.first() != nil; {
-		c := rest.take()
+	rest := append(b[n:].cursor(), changes)
+	for c := rest.first(); c != nil; c = rest.after(c) {
 		if c.value != nil || mayBeStored(c.key) || slices.ContainsFunc(older, func(r run) bool { return r.keys.mayHave(c.key) }) {
-			merged = append(merged, c)
+			merged = append(merged, *c)
 		}
 	}
-	return older, merged
+	return older, merged, full
 }
 
 // cursor has the remaining changes of several runs, the oldest first.
@@ -111,11 +109,12 @@ func (b buffer) cursor() cursor {
 }
 
 // between returns the changes with from <= key < to.
-func (b buffer) between(from, to string) cursor {
+func (b buffer) between(from, to []byte) cursor {
 	c := b.cursor()
 	for i, r := range b {
-		start := r.search(from)
-		c[i] = r.changes[start:max(start, r.search(to))]
+		start, _ := r.search(from)
+		end, _ := r.search(to)
+		c[i] = r.changes[start:max(start, end)]
 	}
 	return c
 }
@@ -130,20 +129,20 @@ func (c cursor) first() (first *change) {
 	return first
 }
 
-// take removes all changes of the first key, and returns the latest.
-func (c cursor) take() change {
-	first := c.first()
+// after removes all changes with the key of the first one, and returns the new first one.
+func (c cursor) after(first *change) *change {
 	for i, rest := range c {
 		if len(rest) > 0 && (&rest[0] == first || bytes.Equal(rest[0].key, first.key)) {
 			c[i] = rest[1:]
 		}
 	}
-	return *first
+	return c.first()
 }
 
 // mergedScan adds the changes of a buffer to a scan of the database.
 type mergedScan struct {
 	changes cursor
+	next    *change // changes.first()
 	visit   func(key, value []byte) bool
 	stopped bool
 }
@@ -151,7 +150,7 @@ type mergedScan struct {
 // stored visits the changes before an entry of the database, and the entry unless a change replaces it.
 func (m *mergedScan) stored(key, value []byte) bool {
 	m.visitBefore(key)
-	if next := m.changes.first(); !m.stopped && (next == nil || !bytes.Equal(next.key, key)) {
+	if !m.stopped && (m.next == nil || !bytes.Equal(m.next.key, key)) {
 		m.stopped = !m.visit(key, value)
 	}
 	return !m.stopped
@@ -159,11 +158,7 @@ func (m *mergedScan) stored(key, value []byte) bool {
 
 // visitBefore visits all remaining changes if end is nil.
 func (m *mergedScan) visitBefore(end []byte) {
-	for !m.stopped {
-		if next := m.changes.first(); next == nil || end != nil && bytes.Compare(next.key, end) >= 0 {
-			return
-		}
-		c := m.changes.take()
-		m.stopped = c.value != nil && !m.visit(c.key, c.value)
+	for ; !m.stopped && m.next != nil && (end == nil || bytes.Compare(m.next.key, end) < 0); m.next = m.changes.after(m.next) {
+		m.stopped = m.next.value != nil && !m.visit(m.next.key, m.next.value)
 	}
 }

@@ -54,7 +54,7 @@ func compareRange(t *testing.T, c *Copy, model map[string][]byte, from, to strin
 func TestCopyEqualsItsLastCheckpoint(t *testing.T) {
 	const keys, prefix = 300, "m\x00k"
 	c, r := newCopy(t, vfs.NewMem()), rand.New(rand.NewPCG(1, 2))
-	c.store.memory = 0 // the least share
+	c.store.budget.Tables = 0 // the least share
 	table, model, spills := state.NewTable(c, state.Usage{}), map[string][]byte{}, 0
 	table.SetLimit(minShare)
 	name := func(n int) string { return fmt.Sprintf("%s%03d", prefix, n) }
@@ -102,7 +102,7 @@ func TestBatchReplacesAValueOfACheckpoint(t *testing.T) {
 func TestIdleCopiesStayWithinTheBudget(t *testing.T) {
 	c := newCopy(t, vfs.NewMem())
 	store, total := c.store, int64(0)
-	store.memory = 64 << 20
+	store.budget.Tables = 16 << 20
 	for range 8 {
 		table := state.NewTable(c, state.Usage{})
 		for n := range c.Share() / 8192 {
@@ -115,14 +115,14 @@ func TestIdleCopiesStayWithinTheBudget(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if total == 0 || total > store.memory/4 {
-		t.Errorf("the buffers hold %d bytes of a budget of %d", total, store.memory/4)
+	if total == 0 || total > store.budget.Tables {
+		t.Errorf("the buffers hold %d bytes of a budget of %d", total, store.budget.Tables)
 	}
 }
 
 func TestSmallCopiesLeaveTheirShares(t *testing.T) {
 	large := newCopy(t, vfs.NewMem())
-	large.store.memory = 64 << 20
+	large.store.budget.Tables = 16 << 20
 	other, err := large.store.NewCopy()
 	if err != nil {
 		t.Fatal(err)
@@ -153,7 +153,7 @@ func TestSmallCopiesLeaveTheirShares(t *testing.T) {
 
 func TestShortLivedKeysDoNotReachTheDatabase(t *testing.T) {
 	c := newCopy(t, vfs.NewMem())
-	c.store.memory = 0
+	c.store.budget.Tables = 0
 	table := state.NewTable(c, state.Usage{})
 	for n := range 20_000 {
 		table.Stage("m").Put(fmt.Append(nil, n), make([]byte, 100), 0)
@@ -171,7 +171,7 @@ func TestShortLivedKeysDoNotReachTheDatabase(t *testing.T) {
 
 func TestReaderFindsAKeyWhileItMovesToTheDatabase(t *testing.T) {
 	c := newCopy(t, vfs.NewMem())
-	c.store.memory = 0
+	c.store.budget.Tables = 0
 	table, saved := state.NewTable(c, state.Usage{}), make(chan []byte)
 	var reader sync.WaitGroup
 	defer reader.Wait()

@@ -68,7 +68,8 @@ func (c *Copy) Get(key []byte) (value []byte, err error) {
 
 // Scan visits the entries with from <= key < to in order, until visit returns false. visit may call Get.
 func (c *Copy) Scan(from, to string, visit func(key, value []byte) bool) error {
-	merged := mergedScan{changes: c.buffer.Load().between(from, to), visit: visit}
+	buffered := c.buffer.Load().between([]byte(from), []byte(to))
+	merged := mergedScan{changes: buffered, next: buffered.first(), visit: visit}
 	if err := c.scanStored(from, to, merged.stored); err != nil {
 		return err
 	}
@@ -86,20 +87,20 @@ func (c *Copy) scanStored(from, to string, visit func(key, value []byte) bool) e
 // addToBuffer also moves a full buffer to the database.
 func (c *Copy) addToBuffer(ctx context.Context, list []change) error {
 	old, limit := *c.buffer.Load(), c.Share()-c.filter.Load().bytes()
-	full := old.bytes()+sizeOf(list) > limit
-	b, merged := old.merge(list, full, c.mayBeStored)
-	size := b.bytes() + sizeOf(merged)
+	b, merged, full := old.merge(list, limit, c.mayBeStored)
+	runSize := sizeOf(merged)
+	size := b.bytes() + runSize
 	if full { // a buffer that stayed nearly full would be merged at each checkpoint
 		limit -= limit / 8
 	}
-	if c.countBuffer(size) > c.store.memory/4 { // idle copies have kept buffers from a time with larger shares
+	if c.countBuffer(size) > c.store.budget.Tables { // idle copies have kept buffers from a time with larger shares
 		limit = minShare - c.filter.Load().bytes()
 	}
 	if size > max(limit, 0) {
 		return c.replaceBuffer(ctx, append(b.cursor(), merged), size)
 	}
 	if len(merged) > 0 {
-		b = append(b, newRun(merged))
+		b = append(b, newRun(merged, runSize))
 	}
 	c.buffer.Store(&b)
 	return nil
@@ -120,8 +121,7 @@ func (c *Copy) emptyBuffer(ctx context.Context) error {
 // replaceBuffer writes changes of a size to the database, and empties the buffer, whose effect they must include.
 func (c *Copy) replaceBuffer(ctx context.Context, all cursor, size int64) error {
 	batch := &Batch{copy: c, batch: c.store.db.newChanges(int(size))}
-	for all.first() != nil {
-		next := all.take()
+	for next := all.first(); next != nil; next = all.after(next) {
 		batch.Set(next.key, next.value)
 	}
 	if err := batch.write(ctx); err != nil {

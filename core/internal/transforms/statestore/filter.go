@@ -27,8 +27,12 @@ type filter struct {
 	deleted  int64
 }
 
-func newFilter(keys, maxBytes int64) *filter {
-	capacity := max(2*keys, minFilterKeys, min(maxBytes/roomyFilterShare*8/filterBitsPerKey, roomyFilterKeys))
+// filterCapacity returns the capacity for the filter of a copy.
+func filterCapacity(keys, maxBytes int64) int64 {
+	return max(2*keys, minFilterKeys, min(maxBytes/roomyFilterShare*8/filterBitsPerKey, roomyFilterKeys))
+}
+
+func newFilter(capacity, maxBytes int64) *filter {
 	words := max(min(capacity*filterBitsPerKey/64, maxBytes/8), 1)
 	return &filter{words: make([]atomic.Uint64, words), capacity: capacity}
 }
@@ -67,7 +71,7 @@ func (c *Copy) RefreshFilter(ctx context.Context, keys int64) error {
 		return nil
 	}
 	c.filter.Store(nil)
-	f := newFilter(keys, share)
+	f := newFilter(filterCapacity(keys, share), share)
 	err := c.scanStored("", "\xff", func(key, _ []byte) bool {
 		f.add(key)
 		return ctx.Err() == nil

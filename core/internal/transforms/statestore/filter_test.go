@@ -12,7 +12,7 @@ import (
 func TestFilterFollowsAddedAndDeletedKeys(t *testing.T) {
 	const window, step = 5000, 1000
 	c := newCopy(t, vfs.NewMem())
-	c.store.memory = 0 // the least share, so that the filter has to be rebuilt
+	c.store.budget.Tables = 0 // the least share, so that the filter has to be rebuilt
 	key := func(n int) []byte { return fmt.Append(nil, "k", n) }
 	for end := step; end <= 20*window; end += step {
 		b := c.NewBatch()
@@ -62,7 +62,7 @@ func TestInterruptedRefreshHidesNoKey(t *testing.T) {
 
 func TestFilterOfFewKeysLeavesRoomForTheBuffer(t *testing.T) {
 	for _, share := range []int64{minShare, 16 << 20, 1 << 30} {
-		if size := newFilter(1000, share).bytes(); size > min(share/16, 1<<20) {
+		if size := newFilter(filterCapacity(1000, share), share).bytes(); size > min(share/16, 1<<20) {
 			t.Errorf("the filter takes %d of %d bytes", size, share)
 		}
 	}

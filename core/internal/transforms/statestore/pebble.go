@@ -16,13 +16,13 @@ const maxOpenFiles = 128
 // pebbleDB implements database.
 type pebbleDB struct{ *pebble.DB }
 
-// openPebble opens a database that uses half of memory, which is in bytes.
+// openPebble opens a database that uses memory bytes.
 func openPebble(fs vfs.FS, dir string, memory int64, logger *slog.Logger) (database, error) {
 	o := &pebble.Options{
 		FS: fs, Logger: pebbleLogger{logger}, DisableWAL: true, MaxOpenFiles: maxOpenFiles,
 		FormatMajorVersion: pebble.FormatNewest,
 		// Pebble counts its two memtables against the cache.
-		CacheSize: memory / 2, MemTableSize: uint64(min(memory/8, 64<<20)),
+		CacheSize: memory, MemTableSize: uint64(min(memory/4, 64<<20)),
 		// Each compaction of level 0 rewrites the base level, so it is small and they are rare.
 		L0CompactionThreshold: 8, L0StopWritesThreshold: 32, LBaseMaxBytes: 16 << 20,
 		// The default ends the process. The failed read makes its task rebuild the copy.

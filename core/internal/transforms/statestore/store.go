@@ -42,10 +42,27 @@ type changes interface {
 	apply() error
 }
 
+// Budget divides the memory of a Store, in bytes.
+type Budget struct {
+	Database int64
+	// Tables is for the tables of all copies. Their filters and buffers get as much again.
+	Tables int64
+}
+
+// EvenBudget gives half of some memory to the database.
+func EvenBudget(memory int64) Budget { return Budget{Database: memory / 2, Tables: memory / 4} }
+
+// StateBudget gives the database less than EvenBudget, unless memory is scarce. A table that holds all its state needs fewer
+// checkpoints, and no reads.
+func StateBudget(memory int64) Budget {
+	database := min(max(memory/4, 64<<20), memory/2)
+	return Budget{Database: database, Tables: (memory - database) / 2}
+}
+
 // Store holds the local copies of one broker. It opens its database on first use. Safe for concurrent use.
 type Store struct {
 	dir    string
-	memory int64        // half for Pebble, a quarter for the filters and buffers and a quarter for the tables of all copies
+	budget Budget
 	live   atomic.Int64 // copies that were not dropped
 	small  atomic.Int64 // those of them that need less than minShare
 	disk   *patientFS
@@ -63,19 +80,19 @@ type Store struct {
 	copies  uint32 // made so far
 }
 
-// Open discards the previous content of dir. With an empty dir the store is in memory. memory is the budget in bytes.
-func Open(dir string, memory int64, logger *slog.Logger) (*Store, error) {
+// Open discards the previous content of dir. With an empty dir the store is in memory.
+func Open(dir string, budget Budget, logger *slog.Logger) (*Store, error) {
 	if dir == "" {
-		return newStore(vfs.NewMem(), "state", memory, logger), nil
+		return newStore(vfs.NewMem(), "state", budget, logger), nil
 	}
 	if err := os.RemoveAll(dir); err != nil {
 		return nil, fmt.Errorf("discard the local copies of derivation state: %w", err)
 	}
-	return newStore(vfs.Default, dir, memory, logger), nil
+	return newStore(vfs.Default, dir, budget, logger), nil
 }
 
-func newStore(fs vfs.FS, dir string, memory int64, logger *slog.Logger) *Store {
-	return &Store{dir: dir, memory: memory, disk: newPatientFS(fs), logger: logger, writer: make(chan struct{}, 1)}
+func newStore(fs vfs.FS, dir string, budget Budget, logger *slog.Logger) *Store {
+	return &Store{dir: dir, budget: budget, disk: newPatientFS(fs), logger: logger, writer: make(chan struct{}, 1)}
 }
 
 // Share is an equal part of the memory for tables. See Copy.Share.
@@ -83,7 +100,7 @@ func (s *Store) Share() int64 { return s.share(0) }
 
 // share divides the memory for tables among the copies, apart from some that need at most minShare.
 func (s *Store) share(small int64) int64 {
-	return max((s.memory/4-small*minShare)/max(s.live.Load()-small, 1), minShare)
+	return max((s.budget.Tables-small*minShare)/max(s.live.Load()-small, 1), minShare)
 }
 
 // NewCopy returns an empty copy, which the caller must Drop.
@@ -115,7 +132,7 @@ func (s *Store) openLocked() error {
 	if err != nil {
 		return err
 	}
-	db, err := openPebble(files, s.dir, s.memory, s.logger)
+	db, err := openPebble(files, s.dir, s.budget.Database, s.logger)
 	if err == nil {
 		s.db = db
 		s.disk.beginRetries()

@@ -22,7 +22,7 @@ import (
 )
 
 func newCopy(t testing.TB, fs vfs.FS) *Copy {
-	s := newStore(fs, "state", 64<<20, slog.New(slog.DiscardHandler))
+	s := newStore(fs, "state", StateBudget(64<<20), slog.New(slog.DiscardHandler))
 	t.Cleanup(func() { _ = s.Close() })
 	c, err := s.NewCopy()
 	if err != nil {
@@ -163,5 +163,13 @@ func TestFailedSyncsAreHarmless(t *testing.T) {
 	}
 	if got, err := c.Get([]byte("key")); err != nil || string(got) != "value" {
 		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+func TestStateBudget(t *testing.T) {
+	for memory, want := range map[int64]Budget{8: {4, 2}, 128: {64, 32}, 192: {64, 64}, 256: {64, 96}, 1024: {256, 384}} {
+		if got := StateBudget(memory << 20); got != (Budget{want.Database << 20, want.Tables << 20}) {
+			t.Errorf("%d MiB are divided into %+v, want %+v MiB", memory, got, want)
+		}
 	}
 }
