@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -19,7 +20,23 @@ type checkpoint struct {
 
 // localState is the local copy of one source partition's state, if there is one. It outlives the task, so that a new
 // version or a pause does not reload it.
-type localState struct{ atomic.Pointer[checkpoint] }
+type localState struct {
+	atomic.Pointer[checkpoint]
+	content sync.RWMutex // keeps the copy at its marker while ReadState reads it
+}
+
+// apply moves the copy to its next checkpoint.
+func (l *localState) apply(ctx context.Context, changes *statestore.Batch, marker statestore.Marker) error {
+	l.content.Lock()
+	defer l.content.Unlock()
+	next := &checkpoint{copy: l.Load().copy, Marker: marker}
+	if err := changes.Apply(ctx); err != nil {
+		l.drop()
+		return err
+	}
+	l.Store(next)
+	return nil
+}
 
 func (l *localState) drop() {
 	if old := l.Swap(nil); old != nil {
@@ -85,6 +102,8 @@ func (m *Manager) ReadState(ctx context.Context, q StateQuery) (*StatePage, erro
 	if err != nil {
 		return nil, err
 	}
+	t.local.content.RLock()
+	defer t.local.content.RUnlock()
 	local := t.local.Load()
 	if local == nil || local.Position < saved.Next {
 		return nil, notHere

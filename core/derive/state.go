@@ -203,11 +203,10 @@ func (t *task) checkpoint(ctx context.Context, next int64) error {
 	if err != nil {
 		return fmt.Errorf("write a checkpoint of the state: %w", err)
 	}
-	if err := changes.Apply(context.WithoutCancel(ctx)); err != nil {
+	if err := t.local.apply(context.WithoutCancel(ctx), changes, statestore.Marker{Position: next, Usage: t.table.Usage()}); err != nil {
 		t.dropState()
 		return err
 	}
-	t.local.Store(&checkpoint{copy: local.copy, Marker: statestore.Marker{Position: next, Usage: t.table.Usage()}})
 	t.table.Checkpointed()
 	if err := local.copy.RefreshFilter(ctx, t.table.Usage().Keys); err != nil {
 		t.dropState()
