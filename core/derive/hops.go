@@ -18,9 +18,6 @@ const (
 
 // countHop makes the hops of a record that leaves the pipeline right.
 func (s *stretch) countHop(l *pipeline.Leaving) error {
-	if l.Topic == "" && len(l.Headers)+len(s.source[l.Source].Headers) == 0 { // the usual case
-		return nil
-	}
 	hops := headerHops.Get(&s.source[l.Source])
 	if l.Topic != "" && !l.DeadLetter && s.followed(l.Topic) {
 		if hops++; hops > maxHops {

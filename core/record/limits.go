@@ -58,6 +58,10 @@ func (l Limits) withDefaults() Limits {
 
 // Check refuses a record that no batch may hold, with ErrTooLarge, before it is put into one.
 func (l Limits) Check(r *Record) error {
+	const maxOverhead = 14 // of a record without headers
+	if len(r.Headers) == 0 && len(r.Key)+len(r.Value)+maxOverhead <= l.MaxRecordBytes {
+		return nil
+	}
 	l = l.withDefaults()
 	if n := len(r.Headers); n > l.MaxHeaders {
 		return fmt.Errorf("%w: %d headers, the limit is %d", ErrTooLarge, n, l.MaxHeaders)

@@ -15,19 +15,11 @@ var limits = record.DefaultLimits()
 // singles are builders for Fits.
 var singles = sync.Pool{New: func() any { return new(record.Builder) }}
 
-// checkLimits is limits.Check for a record whose record.SizeAlone is known.
-func checkLimits(r *record.Record, size int) error {
-	if size <= limits.MaxRecordBytes && len(r.Headers) <= limits.MaxHeaders {
-		return nil
-	}
-	return limits.Check(r)
-}
-
 // Fits refuses a record that the topic cannot store, with MESSAGE_TOO_LARGE: one that is over max.message.bytes in a batch
 // of its own, as the codec leaves it. So what is compressed is measured by what it takes, as Kafka does.
 func (t Topic) Fits(r *record.Record, codec record.Codec) error {
 	size := record.SizeAlone(r)
-	err := checkLimits(r, size)
+	err := limits.Check(r)
 	if err == nil && size > t.MaxMessageBytes {
 		err = sizeError(size, t)
 		if codec != record.CodecNone {

@@ -170,7 +170,7 @@ func (p *Partitioner) Add(r record.Record, number int32, index int) error {
 		}
 	}
 	size := record.SizeAlone(&r)
-	if err := checkLimits(&r, size); err != nil {
+	if err := limits.Check(&r); err != nil {
 		return tooLarge(p.topic, index, err)
 	}
 	large := size > p.topic.MaxMessageBytes
@@ -262,13 +262,10 @@ const maxLentFactor = 8
 // build encodes an open batch. Its builder must not be used afterward.
 func (p *Partitioner) build(o *openBatch) ([]byte, error) {
 	if p.options.Pooled && o.codec == record.CodecNone && o.builder.Bytes() <= min(p.topic.MaxMessageBytes, limits.MaxBatchBytes) {
-		data, err := o.builder.Finish(nil)
-		if cap(data) <= maxLentFactor*len(data) {
+		if data, err := o.builder.Finish(nil); cap(data) <= maxLentFactor*len(data) {
 			p.lent = append(p.lent, o.builder)
 			return data, err
 		}
-		defer builders.Put(o.builder)
-		return slices.Clone(data), err
 	}
 	var room []byte
 	if o.codec == record.CodecNone {
