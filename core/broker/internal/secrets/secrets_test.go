@@ -177,14 +177,20 @@ func TestPutWithAKey(t *testing.T) {
 	c.refuse(0, "v", errcode.InvalidRequest, "broker 1 has no key")
 }
 
+// freezeToken sets the secret token under oldKey, and makes a pipeline use it.
+func (c *cluster) freezeToken() {
+	c.t.Helper()
+	brokertest.MakeTopic(c.t, c.brokers[0], "orders", 1)
+	c.set(0, "token", "one", oldKey)
+	stage := brokertest.Commands(c.t, c.brokers[0])
+	stage.Config = []byte(`{"key":{"$secret":"token"}}`)
+	brokertest.SetPipeline(c.t, c.brokers[0], "orders", stage)
+}
+
 // A key that only one broker lacks is not lost, and a value that other brokers use must not change.
 func TestFrozenSecretAndMissingKey(t *testing.T) {
 	c := start(t, 2, oldKey)
-	brokertest.MakeTopic(t, c.brokers[0], "orders", 1)
-	c.set(0, "token", "one", oldKey)
-	stage := brokertest.Commands(t, c.brokers[0])
-	stage.Config = []byte(`{"key":{"$secret":"token"}}`)
-	brokertest.SetPipeline(t, c.brokers[0], "orders", stage)
+	c.freezeToken()
 	c.set(0, "token", "one", oldKey)
 
 	c.restart(1, newKey)
@@ -208,11 +214,7 @@ func TestFrozenSecretAndMissingKey(t *testing.T) {
 // A broker that does not respond may or may not have the key, so neither a change nor a final refusal is right.
 func TestFrozenSecretWhoseKeyMayBeLost(t *testing.T) {
 	c := start(t, 3, oldKey)
-	brokertest.MakeTopic(t, c.brokers[0], "orders", 1)
-	c.set(0, "token", "one", oldKey)
-	stage := brokertest.Commands(t, c.brokers[0])
-	stage.Config = []byte(`{"key":{"$secret":"token"}}`)
-	brokertest.SetPipeline(t, c.brokers[0], "orders", stage)
+	c.freezeToken()
 	for i := range c.brokers {
 		c.restart(i, newKey)
 	}

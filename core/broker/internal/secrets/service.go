@@ -90,7 +90,7 @@ func (s *Service) putEncrypted(ctx context.Context, v survey, keyID, name, value
 		return s.Changes.Serve(ctx, put, "")
 	}
 	result, err := s.Changes.Spread(ctx, put)
-	if errcode.Is(err, errcode.SecretInUse) && old.KeyID != "" && v.holder(old.KeyID) == "" && len(v.silent) > 0 {
+	if errcode.Is(err, errcode.SecretInUse) && old.KeyID != "" && v.mayBeLost(old.KeyID) {
 		err = errcode.New(errcode.NotLeaderOrFollower, "cannot tell whether the key of secret %s is lost: %s", name, v.silence(v.silent[0]))
 	}
 	return result, err

@@ -102,6 +102,9 @@ func (v survey) holder(keyID string) raft.ServerID {
 // isLost reports whether it is certain that no broker has a key.
 func (v survey) isLost(keyID string) bool { return len(v.silent) == 0 && v.holder(keyID) == "" }
 
+// mayBeLost reports whether only a broker that does not respond could have a key.
+func (v survey) mayBeLost(keyID string) bool { return len(v.silent) > 0 && v.holder(keyID) == "" }
+
 // targetKey returns the key that all brokers list first. If there is none, it returns the reason instead.
 func (v survey) targetKey() (keyID, reason string) {
 	if len(v.silent) > 0 {
