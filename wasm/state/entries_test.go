@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
+	"runtime"
 	"testing"
 )
 
@@ -123,5 +124,33 @@ func TestCheckpointReleasesUnusedMemory(t *testing.T) {
 	}
 	if table.Checkpointed(); table.Held() > 0 {
 		t.Errorf("the empty table holds %d bytes", table.Held())
+	}
+}
+
+func TestHeldCoversTheIndexOfScans(t *testing.T) {
+	heap := func() int {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int(stats.HeapAlloc)
+	}
+	const keys = 200_000
+	before, table := heap(), NewTable(mapBase{}, Usage{})
+	table.SetLimit(1 << 30)
+	s := table.Stage("s")
+	for n := range keys {
+		if s.Put(fmt.Appendf(nil, "%010d", n), make([]byte, 8), 0); n%1000 == 0 {
+			s.First(nil, nil)
+			table.Checkpointed()
+		}
+	}
+	if used := heap() - before; used > table.Held() {
+		t.Errorf("the table takes %d bytes, and counts %d", used, table.Held())
+	}
+	for n := range keys {
+		s.Delete(fmt.Appendf(nil, "%010d", n))
+	}
+	if table.indexBytes() != 0 {
+		t.Errorf("the empty index counts %d bytes", table.indexBytes())
 	}
 }

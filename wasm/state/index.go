@@ -6,6 +6,9 @@ import (
 	"github.com/RaduBerinde/btreemap"
 )
 
+// sortedBytes is about the memory that an index takes for an entry. Ascending keys leave its nodes half empty.
+const sortedBytes = 64
+
 // order serves the scans of one kind of keys. It has all changed entries with values, and may have unchanged ones. In a complete
 // table it has all. They are sorted only when a scan needs them.
 type order struct {
@@ -13,6 +16,7 @@ type order struct {
 	list    listSet   // stands for pending
 	pending []entryID // has the entries that sorted lacks
 	sorted  index
+	bytes   int // of sorted
 	ahead   readAhead
 }
 
@@ -23,7 +27,7 @@ func (o *order) note(entries *entrySet, id entryID) {
 		e.join(o.list, &o.pending, id)
 	case !e.value.present() && e.sorted:
 		o.sorted.remove(entries.bytes(e.key))
-		e.sorted = false
+		e.sorted, o.bytes = false, o.bytes-sortedBytes
 	}
 }
 
@@ -33,7 +37,7 @@ func (o *order) first(entries *entrySet, from, to []byte, accept func(value []by
 		e := entries.at(id)
 		if e.lists &^= o.list; e.kind == o.kind && e.value.present() {
 			o.sorted.add(entries.bytes(e.key), id)
-			e.sorted = true
+			e.sorted, o.bytes = true, o.bytes+sortedBytes
 		}
 	}
 	o.pending = o.pending[:0]
@@ -42,7 +46,7 @@ func (o *order) first(entries *entrySet, from, to []byte, accept func(value []by
 
 // forget must follow a compaction of the entries.
 func (o *order) forget() {
-	o.pending = nil
+	o.pending, o.bytes = nil, 0
 	o.sorted.clear()
 }
 

@@ -76,7 +76,9 @@ func (t *Table) Err() error { return t.err }
 func (t *Table) Usage() Usage { return t.usage }
 
 // Held is about the memory that the table takes.
-func (t *Table) Held() int { return t.entries.heldBytes() }
+func (t *Table) Held() int { return t.entries.heldBytes() + t.indexBytes() }
+
+func (t *Table) indexBytes() int { return t.values.bytes + t.timers.bytes }
 
 // SetLimit sets the memory at which the table is full.
 func (t *Table) SetLimit(bytes int) { t.limit = bytes }
@@ -287,9 +289,9 @@ func (t *Table) Checkpointed() {
 		}
 	}
 	t.dirty, t.changed, t.undo, t.reads = nil, 0, undoLog{}, ascent{}
-	switch used, held := t.entries.usedBytes(), t.Held(); {
+	switch used, held := t.entries.usedBytes()+t.indexBytes(), t.Held(); {
 	case used >= t.limit/4*3:
-		t.compact(t.limit / 2)
+		t.compact(max(t.limit/2-t.indexBytes(), t.limit/4)) // the next scan may build the index again
 	case held >= t.limit || held > 4*used+maxChunkBytes:
 		t.compact(math.MaxInt)
 	}
