@@ -106,6 +106,9 @@ func (m *Manager) ReadState(ctx context.Context, q StateQuery) (*StatePage, erro
 	defer t.local.content.RUnlock()
 	local := t.local.Load()
 	if local == nil || local.Position < saved.Next {
+		if why := t.failed.Load(); why != nil {
+			return nil, errcode.New(errcode.NotLeaderOrFollower, "the state of partition %d is not loaded: %s", q.Partition, *why)
+		}
 		return nil, notHere
 	}
 	page := &StatePage{Stage: name, NextOffset: local.Position, Bytes: local.Usage.Bytes}

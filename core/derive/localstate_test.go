@@ -2,9 +2,12 @@ package derive
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
 )
 
@@ -42,4 +45,20 @@ func TestStatePageShowsOneCheckpoint(t *testing.T) {
 			return read() == round*keys
 		})
 	}
+}
+
+func TestReadStateSaysWhyTheStateIsNotLoaded(t *testing.T) {
+	f := loadBuiltins(t).newFlow(t, map[string]int{"visits": 1, "counts": 1})
+	f.derive("visits", "counts", 0, builtin("aggregate", `{}`))
+	f.order("visits", 0, "a", 0)
+	f.awaitCaughtUp("counts")
+	id := f.image.Load().Derivation("counts").StateID()
+	f.manager.Close()
+	changelog := f.at(changelogOf(id), 0)
+	changelog.set(func() { changelog.fail = errors.New("the disk is full") })
+	f.restart()
+	f.await("the error has the cause", func() bool {
+		_, err := f.manager.ReadState(t.Context(), StateQuery{ID: id, Limit: 1})
+		return errcode.Is(err, errcode.NotLeaderOrFollower) && strings.Contains(err.Error(), "the disk is full")
+	})
 }
