@@ -18,15 +18,16 @@ const (
 
 // countHop makes the hops of a record that leaves the pipeline right.
 func (s *stretch) countHop(l *pipeline.Leaving) error {
-	hops := headerHops.Get(&s.source[l.Source])
-	if l.Topic != "" && !l.DeadLetter && s.followed(l.Topic) {
-		if hops++; hops > maxHops {
-			return fmt.Errorf("the record goes round: derivations have routed it to each other %d times (header %s), and now to %s again",
-				maxHops, headerHops, l.Topic)
-		}
+	source := &s.source[l.Source]
+	if l.Topic == "" || l.DeadLetter || !s.followed(l.Topic) {
+		headerHops.Copy(l.Record, source)
+	} else if hops := headerHops.Get(source) + 1; hops <= maxHops {
+		headerHops.Set(l.Record, hops)
+	} else {
+		return fmt.Errorf("the record goes round: derivations have routed it to each other %d times (header %s), and now to %s again",
+			maxHops, headerHops, l.Topic)
 	}
-	headerHops.Set(l.Record, hops)
-	hopcount.Restore(l.Record, &s.source[l.Source])
+	hopcount.Restore(l.Record, source)
 	return nil
 }
 

@@ -54,7 +54,11 @@ func (h Header) Set(r *record.Record, count int) {
 }
 
 // Copy gives dst the count of src.
-func (h Header) Copy(dst, src *record.Record) { h.Set(dst, h.Get(src)) }
+func (h Header) Copy(dst, src *record.Record) {
+	if haveHeaders(dst, src) {
+		h.Set(dst, h.Get(src))
+	}
+}
 
 // Keep is Copy, except that dst keeps a greater count.
 func (h Header) Keep(dst, src *record.Record) {
@@ -65,10 +69,12 @@ func (h Header) Keep(dst, src *record.Record) {
 
 // Restore gives the output of a stage the counts of its input, other than Routes.
 func Restore(dst, src *record.Record) {
-	if len(dst.Headers)+len(src.Headers) > 0 {
+	if haveHeaders(dst, src) {
 		DeadLetters.Copy(dst, src)
 		Sinks.Keep(dst, src)
 	}
 }
+
+func haveHeaders(a, b *record.Record) bool { return len(a.Headers)+len(b.Headers) > 0 }
 
 func (h Header) matches(header record.RecordHeader) bool { return string(header.Key) == string(h) }
