@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"testing"
 )
@@ -71,5 +72,24 @@ func TestAValueThatWasReadAheadCanBeDeleted(t *testing.T) {
 	table.Checkpointed()
 	if value, found := s.Get(numbered(50)); found || base.scans == 0 {
 		t.Errorf("got %q after %d scans", value, base.scans)
+	}
+}
+
+func TestScanAfterACheckpointReadsAhead(t *testing.T) {
+	const n = 2000
+	table, base := evenKeys(2)
+	s := table.Stage("s")
+	for i := range n {
+		s.Put(numbered(i), nil, 0)
+	}
+	s.First(nil, nil)
+	maps.Insert(base.mapBase, table.Changes())
+	table.Checkpointed()
+	count := 0
+	for key, _, found := s.First(nil, nil); found; key, _, found = s.First(append(key, 0), nil) {
+		count++
+	}
+	if count != n || base.scans > 2*n/readAheadEntries {
+		t.Errorf("%d keys in %d scans", count, base.scans)
 	}
 }

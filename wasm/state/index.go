@@ -9,8 +9,8 @@ import (
 // sortedBytes is about the memory that an index takes for an entry. Ascending keys leave its nodes half empty.
 const sortedBytes = 64
 
-// order serves the scans of one kind of keys. It has all changed entries with values, and may have unchanged ones. In a complete
-// table it has all. They are sorted only when a scan needs them.
+// order serves the scans of one kind of keys. It has the changed entries with values, and in a complete table also the unchanged
+// ones. They are sorted only when a scan needs them.
 type order struct {
 	kind    byte
 	list    listSet   // stands for pending
@@ -31,20 +31,19 @@ func (o *order) note(entries *entrySet, id entryID) {
 	}
 }
 
-// first returns the first entry with from <= key < to whose value is accepted, or 0.
-func (o *order) first(entries *entrySet, from, to []byte, accept func(value []byte) bool) entryID {
+// sortPending must precede a search of sorted.
+func (o *order) sortPending(entries *entrySet, complete bool) {
 	for _, id := range o.pending {
 		e := entries.at(id)
-		if e.lists &^= o.list; e.kind == o.kind && e.value.present() {
+		if e.lists &^= o.list; e.kind == o.kind && (e.dirty || complete) && e.value.present() {
 			o.sorted.add(entries.bytes(e.key), id)
 			e.sorted, o.bytes = true, o.bytes+sortedBytes
 		}
 	}
 	o.pending = o.pending[:0]
-	return o.sorted.first(entries, from, to, accept)
 }
 
-// forget must follow a compaction of the entries.
+// forget empties the order. No entry may be marked as sorted or pending.
 func (o *order) forget() {
 	o.pending, o.bytes = nil, 0
 	o.sorted.clear()
@@ -56,6 +55,7 @@ type index interface {
 	// add does not copy the key.
 	add(key []byte, id entryID)
 	remove(key []byte)
+	// first returns the first entry with from <= key < to whose value is accepted, or 0.
 	first(entries *entrySet, from, to []byte, accept func(value []byte) bool) entryID
 	clear()
 }

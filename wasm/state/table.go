@@ -183,7 +183,8 @@ func (t *Table) first(o *order, from, to []byte, accept func(value []byte) bool)
 		return nil, nil
 	}
 	before := to
-	if id := o.first(&t.entries, from, to, accept); id != 0 {
+	o.sortPending(&t.entries, t.complete)
+	if id := o.sorted.first(&t.entries, from, to, accept); id != 0 {
 		e := t.entries.at(id)
 		key, value = t.entries.bytes(e.key), t.entries.bytes(e.value)
 		before = key
@@ -283,10 +284,17 @@ func (t *Table) Checkpointed() {
 	t.timers.ahead.reset()
 	for _, id := range t.dirty {
 		e := t.entries.at(id)
+		if !t.complete {
+			e.sorted, e.lists = false, 0
+		}
 		deleted := e.dirty && !e.value.present()
 		if e.dirty, e.stored, e.lists = false, e.value.present(), e.lists&^inChanges; deleted {
 			t.entries.remove(id)
 		}
+	}
+	if !t.complete { // a scan reads ahead in the base, which each entry of the index would interrupt
+		t.values.forget()
+		t.timers.forget()
 	}
 	t.dirty, t.changed, t.undo, t.reads = nil, 0, undoLog{}, ascent{}
 	switch used, held := t.entries.usedBytes()+t.indexBytes(), t.Held(); {

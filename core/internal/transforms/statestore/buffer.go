@@ -79,8 +79,8 @@ func (b buffer) get(key []byte) (value []byte, found bool) {
 
 func byKey(a, b change) int { return bytes.Compare(a.key, b.key) }
 
-// merge sorts further changes, and merges them with the runs that are not much larger, or with all if the buffer is full: above a
-// limit. It also returns the other runs. A deletion is kept only if one of those or the database may have its key.
+// merge sorts further changes, and merges them with the runs that are not much larger, or with all if the buffer would
+// exceed a limit. It also returns the other runs. A deletion is kept only if one of those or the database may have its key.
 func (b buffer) merge(changes []change, limit int64, mayBeStored func(key []byte) bool) (older buffer, merged []change, full bool) {
 	slices.SortFunc(changes, byKey)
 	n, count, size := len(b), len(changes), sizeOf(changes)
