@@ -25,7 +25,7 @@ type localState struct {
 	content sync.RWMutex // keeps the copy at its marker while ReadState reads it
 }
 
-// apply moves the copy to its next checkpoint.
+// apply moves the copy to its next checkpoint. After a failure it drops the copy, before ReadState can read a part of the changes.
 func (l *localState) apply(ctx context.Context, changes *statestore.Batch, marker statestore.Marker) error {
 	l.content.Lock()
 	defer l.content.Unlock()

@@ -207,6 +207,9 @@ func (w *Builder) Len() int { return int(w.count) }
 // Bytes is the size that the batch would have without compression.
 func (w *Builder) Bytes() int { return max(HeaderSize, len(w.batch)) }
 
+// Cap is the memory that the builder keeps for its batch, in bytes.
+func (w *Builder) Cap() int { return cap(w.batch) }
+
 // Holds reports whether a batch may hold what was appended: all limits but the one of the batch's own bytes, which
 // are known once it is built.
 func (w *Builder) Holds(l Limits) bool {

@@ -261,15 +261,15 @@ const maxLentFactor = 8
 
 // build encodes an open batch. Its builder must not be used afterward.
 func (p *Partitioner) build(o *openBatch) ([]byte, error) {
-	if p.options.Pooled && o.codec == record.CodecNone && o.builder.Bytes() <= min(p.topic.MaxMessageBytes, limits.MaxBatchBytes) {
-		if data, err := o.builder.Finish(nil); cap(data) <= maxLentFactor*len(data) {
-			p.lent = append(p.lent, o.builder)
-			return data, err
-		}
+	size := o.builder.Bytes()
+	lends := p.options.Pooled && o.codec == record.CodecNone && o.builder.Cap() <= maxLentFactor*size
+	if lends && size <= min(p.topic.MaxMessageBytes, limits.MaxBatchBytes) {
+		p.lent = append(p.lent, o.builder)
+		return o.builder.Finish(nil)
 	}
 	var room []byte
 	if o.codec == record.CodecNone {
-		room = make([]byte, 0, o.builder.Bytes())
+		room = make([]byte, 0, size)
 	}
 	data, err := o.builder.BuildWithin(room, p.topic.MaxMessageBytes)
 	if p.options.oversize && errors.Is(err, record.ErrTooLarge) {

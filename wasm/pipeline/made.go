@@ -4,10 +4,20 @@ import (
 	"fmt"
 
 	"github.com/wasmill/wasmill/wasm/engine"
+	"github.com/wasmill/wasmill/wasm/state"
 )
 
 // stateWeight is what a changed byte of state counts for: the checkpoint copies it.
 const stateWeight = 2
+
+// maxCheckpointBytes is the most that a run adds to a checkpoint before its last call.
+const maxCheckpointBytes = 40 << 20
+
+// noteChanges counts what a call has changed in the state.
+func (r *run) noteChanges(st *state.Stage) {
+	r.stateBytes += st.Written()
+	r.checkpointBytes += st.Written() + state.FramingBytes*st.Writes()
+}
 
 // made is how much memory the run takes for what it made, in bytes. Copies of records share theirs, but not the notes on them.
 func (r *run) made() int {
@@ -17,6 +27,17 @@ func (r *run) made() int {
 		records += len(r.from.records)
 	}
 	return r.out.arena.Used() + r.out.sharingBytes() + notes*records + stateWeight*r.stateBytes
+}
+
+// excess returns the reason why the run can make no further call, or "".
+func (r *run) excess() string {
+	switch {
+	case r.made()-r.out.sharingBytes()-r.out.narrowing.waste > maxRunBytes: // as with whole values
+		return fmt.Sprintf("the batch grew by more than %d bytes; send smaller batches", maxRunBytes)
+	case r.checkpointBytes > maxCheckpointBytes:
+		return fmt.Sprintf("one source record changes more than %d bytes of state in all its stages and timers", maxCheckpointBytes)
+	}
+	return ""
 }
 
 // hold counts what the run has made as memory of modules, unless it is little: a run may wait for an instance with it, and there

@@ -77,7 +77,7 @@ func (o *offerer) covers(i int) bool {
 		return true
 	case o.wait > 0:
 		o.wait--
-	case len(o.input.records)-i >= minOffer && o.stage.made() <= maxRunBytes:
+	case len(o.input.records)-i >= minOffer && o.stage.made() <= maxRunBytes && o.stage.checkpointBytes <= maxCheckpointBytes:
 		if o.choose(i); len(o.times) >= minOffer {
 			o.first = i
 			o.end = i + o.offer()
@@ -181,7 +181,7 @@ func (o *offerer) call(records []record.Record) (n int) {
 		s.st.Undo()
 	}
 	s.st.Counters.Keep()
-	s.stateBytes += s.st.Written()
+	s.noteChanges(s.st)
 	return n
 }
 

@@ -232,6 +232,7 @@ func (s *statefulRun) fireTimers() error {
 			s.passBound(s.st.Time())
 			return nil
 		}
+		s.checkpointBytes += state.FramingBytes + len(s.current.stateName) + len(key)
 		s.from.records = []record.Record{{Key: key, Timestamp: at, OffsetDelta: noOffset}}
 		s.from.intact[0], s.call.Timer = false, true
 		size, err := s.statefulCall(s.st)
@@ -300,7 +301,7 @@ func (r *run) statefulCall(st *state.Stage) (size int, err error) {
 	if len(r.out.actions) == 0 && st.Written() > 0 {
 		r.raise(0, OutcomeAbsorbed)
 	}
-	r.stateBytes += st.Written()
+	r.noteChanges(st)
 	size = stateWeight * st.Written()
 	for i := range r.out.actions {
 		if size += timerItemBytes; r.out.actions[i].Record != nil {

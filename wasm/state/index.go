@@ -16,9 +16,10 @@ type order struct {
 	list    listSet   // stands for pending
 	pending []entryID // has the entries that sorted lacks
 	sorted  index
-	bytes   int // of sorted
 	ahead   readAhead
 }
+
+func (o *order) bytes() int { return sortedBytes * o.sorted.len() }
 
 // note must follow each change of an entry's value.
 func (o *order) note(entries *entrySet, id entryID) {
@@ -27,7 +28,7 @@ func (o *order) note(entries *entrySet, id entryID) {
 		e.join(o.list, &o.pending, id)
 	case !e.value.present() && e.sorted:
 		o.sorted.remove(entries.bytes(e.key))
-		e.sorted, o.bytes = false, o.bytes-sortedBytes
+		e.sorted = false
 	}
 }
 
@@ -37,7 +38,7 @@ func (o *order) sortPending(entries *entrySet, complete bool) {
 		e := entries.at(id)
 		if e.lists &^= o.list; e.kind == o.kind && (e.dirty || complete) && e.value.present() {
 			o.sorted.add(entries.bytes(e.key), id)
-			e.sorted, o.bytes = true, o.bytes+sortedBytes
+			e.sorted = true
 		}
 	}
 	o.pending = o.pending[:0]
@@ -45,7 +46,7 @@ func (o *order) sortPending(entries *entrySet, complete bool) {
 
 // forget empties the order. No entry may be marked as sorted or pending.
 func (o *order) forget() {
-	o.pending, o.bytes = nil, 0
+	o.pending = nil
 	o.sorted.clear()
 }
 
@@ -57,6 +58,7 @@ type index interface {
 	remove(key []byte)
 	// first returns the first entry with from <= key < to whose value is accepted, or 0.
 	first(entries *entrySet, from, to []byte, accept func(value []byte) bool) entryID
+	len() int
 	clear()
 }
 
@@ -68,6 +70,7 @@ func newIndex() index { return treeIndex{btreemap.New[[]byte, entryID](16, bytes
 
 func (i treeIndex) add(key []byte, id entryID) { i.tree.ReplaceOrInsert(key, id) }
 func (i treeIndex) remove(key []byte)          { i.tree.Delete(key) }
+func (i treeIndex) len() int                   { return i.tree.Len() }
 func (i treeIndex) clear()                     { i.tree.Clear(false) }
 
 func (i treeIndex) first(entries *entrySet, from, to []byte, accept func(value []byte) bool) entryID {

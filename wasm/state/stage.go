@@ -8,7 +8,7 @@ type Stage struct {
 
 	table          *Table
 	values, timers string // key prefixes
-	timersEnd      string // the first key after the timers
+	timersEnd      []byte // the first key after the timers
 	clockKey       []byte
 	key, end       []byte                   // scratch
 	isLive         func(stored []byte) bool // live, without an allocation for each scan
@@ -20,6 +20,7 @@ type Stage struct {
 	begun      clock // at Begin
 	mark       int
 	written    int
+	writes     int
 }
 
 // Stage opens the state of the stage with this name, which must not contain a zero byte.
@@ -31,7 +32,7 @@ func (t *Table) Stage(name string) *Stage {
 		table: t, values: prefixOf(name, kindValue), timers: prefixOf(name, kindTimer),
 		clockKey: []byte(prefixOf(name, kindClock)), recordTime: unknown, Counters: Counters{table: t, prefix: prefixOf(name, kindCount)},
 	}
-	s.timersEnd, s.isLive = behind(s.timers), s.live
+	s.timersEnd, s.isLive = []byte(behind(s.timers)), s.live
 	s.clock = clock{time: unknown, seen: unknown, timerFrom: s.timers, timerAt: unknown}
 	if stored := t.get(s.clockKey); stored != nil {
 		s.decode(stored)
@@ -45,7 +46,7 @@ func (t *Table) Stage(name string) *Stage {
 
 // Begin starts a call for a record or a timer, and advances stream time to its timestamp.
 func (s *Stage) Begin(timestamp int64) {
-	s.begun, s.mark, s.written = s.clock, s.table.undo.beginCall(&s.table.entries), 0
+	s.begun, s.mark, s.written, s.writes = s.clock, s.table.undo.beginCall(&s.table.entries), 0, 0
 	s.time, s.recordTime, s.readTime, s.usedExpiry = max(s.time, timestamp), unknown, false, false
 }
 
@@ -53,7 +54,7 @@ func (s *Stage) Begin(timestamp int64) {
 func (s *Stage) Undo() {
 	s.table.revert(s.mark)
 	s.Counters.undo()
-	s.timerFrom, s.timerAt, s.written, s.readTime = s.begun.timerFrom, s.begun.timerAt, 0, false
+	s.timerFrom, s.timerAt, s.written, s.writes, s.readTime = s.begun.timerFrom, s.begun.timerAt, 0, 0, false
 }
 
 // Abort reverts the call, including its effect on stream time.
@@ -64,6 +65,9 @@ func (s *Stage) Abort() {
 
 // Written is the size of the keys and values that the call has changed.
 func (s *Stage) Written() int { return s.written }
+
+// Writes is the number of changes that the call has made.
+func (s *Stage) Writes() int { return s.writes }
 
 // UsedExpiry reports whether the call has read or written a value that expires.
 func (s *Stage) UsedExpiry() bool { return s.usedExpiry }
@@ -98,7 +102,7 @@ func (s *Stage) timerKey(key []byte, at int64) []byte {
 
 // set stores the bytes of head and body. Without any, it deletes.
 func (s *Stage) set(key, head, body []byte) {
-	s.written += len(key) + len(head) + len(body)
+	s.written, s.writes = s.written+len(key)+len(head)+len(body), s.writes+1
 	s.table.setBlock(key, s.table.entries.add(head, body))
 }
 
@@ -177,8 +181,7 @@ func (s *Stage) PopTimer() (key []byte, at int64, due bool) {
 
 // firstTimer returns the stored key of the first timer that is not before from, or nil.
 func (s *Stage) firstTimer(from []byte) []byte {
-	s.end = append(s.end[:0], s.timersEnd...)
-	key, _ := s.table.first(&s.table.timers, from, s.end, func([]byte) bool { return true })
+	key, _ := s.table.first(&s.table.timers, from, s.timersEnd, func([]byte) bool { return true })
 	return key
 }
 
@@ -187,7 +190,7 @@ func (s *Stage) findTimer() bool {
 	s.key = append(s.key[:0], s.timerFrom...)
 	first := s.firstTimer(s.key)
 	if first == nil {
-		s.timerFrom, s.timerAt = s.timersEnd, never
+		s.timerFrom, s.timerAt = string(s.timersEnd), never
 		return false
 	}
 	s.timerFrom, s.timerAt = string(first), timeOf(first[len(s.timers):])

@@ -27,9 +27,11 @@ type Usage struct {
 const (
 	// CheckpointBytes is half the size of the changes at which a table is full.
 	CheckpointBytes = 8 << 20
-	// framingBytes is what a change counts for besides its key and value.
-	framingBytes = 16
-	defaultLimit = 32 << 20
+	// FramingBytes is the most that a change takes in a checkpoint besides its key and value.
+	FramingBytes = 16
+	// maxSweptBytes is the size of the changes beyond which a sweep adds none. A checkpoint must fit in a message between brokers.
+	maxSweptBytes = 6 * CheckpointBytes
+	defaultLimit  = 32 << 20
 )
 
 // Table is the state of all stages of a pipeline in one source partition. Not safe for concurrent use.
@@ -78,15 +80,15 @@ func (t *Table) Usage() Usage { return t.usage }
 // Held is about the memory that the table takes.
 func (t *Table) Held() int { return t.entries.heldBytes() + t.indexBytes() }
 
-func (t *Table) indexBytes() int { return t.values.bytes + t.timers.bytes }
+func (t *Table) indexBytes() int { return t.values.bytes() + t.timers.bytes() }
 
 // SetLimit sets the memory at which the table is full.
 func (t *Table) SetLimit(bytes int) { t.limit = bytes }
 
 // Full reports that a checkpoint is due. A full table still accepts changes.
-func (t *Table) Full() bool {
-	return t.Held() >= t.limit || t.changed+framingBytes*len(t.dirty) >= 2*CheckpointBytes
-}
+func (t *Table) Full() bool { return t.Held() >= t.limit || t.checkpointBytes() >= 2*CheckpointBytes }
+
+func (t *Table) checkpointBytes() int { return t.changed + FramingBytes*len(t.dirty) }
 
 func (t *Table) fail(err error) {
 	if t.err == nil {
@@ -138,11 +140,11 @@ func (t *Table) setBlock(key []byte, value block) {
 	if !value.present() && !e.value.present() {
 		return
 	}
+	t.undo.changes = append(t.undo.changes, change{id, e.value, !e.dirty && e.stored})
 	if !e.dirty {
 		e.dirty, t.changed = true, t.changed+len(key)+int(e.value.size)
 		e.join(inChanges, &t.dirty, id)
 	}
-	t.undo.changes = append(t.undo.changes, change{id, e.value})
 	t.replace(id, value)
 }
 
@@ -229,8 +231,11 @@ func (t *Table) Rollback(mark int) {
 func (t *Table) revert(mark int) {
 	for i := len(t.undo.changes) - 1; i >= mark; i-- {
 		c := t.undo.changes[i]
-		t.entries.release(t.entries.at(c.entry).value)
-		t.replace(c.entry, c.before)
+		e := t.entries.at(c.entry)
+		t.entries.release(e.value)
+		if t.replace(c.entry, c.before); c.fromBase {
+			e.dirty, t.changed = false, t.changed-int(e.key.size+e.value.size)
+		}
 	}
 	t.undo.truncate(mark)
 }
@@ -282,19 +287,15 @@ func (t *Table) Checkpointed() {
 	t.Commit()
 	t.values.ahead.reset()
 	t.timers.ahead.reset()
+	if !t.complete { // a scan reads ahead in the base, which each entry of the index would interrupt
+		t.forgetOrders()
+	}
 	for _, id := range t.dirty {
 		e := t.entries.at(id)
-		if !t.complete {
-			e.sorted, e.lists = false, 0
-		}
 		deleted := e.dirty && !e.value.present()
 		if e.dirty, e.stored, e.lists = false, e.value.present(), e.lists&^inChanges; deleted {
 			t.entries.remove(id)
 		}
-	}
-	if !t.complete { // a scan reads ahead in the base, which each entry of the index would interrupt
-		t.values.forget()
-		t.timers.forget()
 	}
 	t.dirty, t.changed, t.undo, t.reads = nil, 0, undoLog{}, ascent{}
 	switch used, held := t.entries.usedBytes()+t.indexBytes(), t.Held(); {
@@ -305,18 +306,27 @@ func (t *Table) Checkpointed() {
 	}
 }
 
+// forgetOrders empties the orders. Only changed entries may be marked as sorted or pending.
+func (t *Table) forgetOrders() {
+	for _, id := range t.dirty {
+		e := t.entries.at(id)
+		e.sorted, e.lists = false, e.lists&inChanges
+	}
+	t.values.forget()
+	t.timers.forget()
+}
+
 // compact evicts values until the entries use a size.
 func (t *Table) compact(size int) {
 	t.complete = (t.entries.compact(size) || t.base == nil) && t.complete
-	t.values.forget()
-	t.timers.forget()
+	t.forgetOrders()
 	for id := entryID(1); t.complete && int(id) <= t.entries.count(); id++ {
 		t.noteOrder(id)
 	}
 }
 
 // Sweep deletes the expired values among the next entries of the base, and starts over at its end. Modules cannot
-// observe it. It stops early when the table holds maxHeld bytes.
+// observe it. It stops early when the table holds maxHeld bytes, or its changes would exceed one checkpoint.
 func (t *Table) Sweep(entries, maxHeld int) {
 	if t.base == nil || t.usage.Expiring == 0 {
 		return
@@ -324,7 +334,7 @@ func (t *Table) Sweep(entries, maxHeld int) {
 	from := t.swept
 	t.swept = ""
 	t.fail(t.base.Scan(from, "\xff", func(key, value []byte) bool {
-		if entries--; entries < 0 || t.Held() >= maxHeld {
+		if entries--; entries < 0 || t.Held() >= maxHeld || t.checkpointBytes() >= maxSweptBytes {
 			t.swept = string(key)
 			return false
 		}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -130,7 +131,7 @@ func checkpoint(t *rapid.T, table *Table, base mapBase) {
 			t.Fatalf("%q=%q is not valid", key, value)
 		}
 	}
-	table.SetLimit(rapid.OneOf(rapid.Just(defaultLimit), rapid.IntRange(0, 4000)).Draw(t, "limit"))
+	table.SetLimit(rapid.OneOf(rapid.SampledFrom([]int{1, defaultLimit}), rapid.IntRange(0, 4000)).Draw(t, "limit"))
 	table.Checkpointed()
 	counted := NewTable(nil, Usage{})
 	for key, value := range base {
@@ -195,7 +196,6 @@ func TestTableWithAllValuesDoesNotReadItsBase(t *testing.T) {
 	}
 }
 
-// A checkpoint is one message between brokers, so its size is bounded whatever the memory is.
 func TestChangesFillATableWithAnyLimit(t *testing.T) {
 	for _, valueBytes := range []int{10, 1 << 20} {
 		table, size := NewTable(mapBase{}, Usage{}), 0
@@ -204,11 +204,41 @@ func TestChangesFillATableWithAnyLimit(t *testing.T) {
 			table.Stage("s").Put(numbered(n), make([]byte, valueBytes), 0)
 		}
 		for key, value := range table.BorrowChanges() {
-			size += framingBytes + len(key) + len(value)
+			size += FramingBytes + len(key) + len(value)
 		}
 		if excess := size - 2*CheckpointBytes; excess < 0 || excess > 1000+valueBytes {
 			t.Errorf("values of %d bytes fill the table with %d bytes", valueBytes, size)
 		}
+	}
+}
+
+func TestARevertedChangeIsNotInTheCheckpoint(t *testing.T) {
+	base := mapBase{"s\x00ka": make([]byte, 2*CheckpointBytes), "s\x00kb": {permanent}}
+	table := NewTable(base, Usage{Keys: 2})
+	table.SetLimit(math.MaxInt / 2)
+	s := table.Stage("s")
+	s.Begin(0)
+	s.Put([]byte("b"), []byte("kept"), 0)
+	s.Begin(0)
+	s.Put([]byte("a"), nil, 0)
+	s.Delete([]byte("a"))
+	s.Delete([]byte("b"))
+	s.Abort()
+	if keys := slices.Collect(maps.Keys(maps.Collect(table.Changes()))); !slices.Equal(keys, []string{"s\x00kb"}) || table.Full() {
+		t.Errorf("the changes have the keys %q; full: %t", keys, table.Full())
+	}
+}
+
+func TestSweepStaysWithinOneCheckpoint(t *testing.T) {
+	const keyBytes, keys = 4000, 2 * maxSweptBytes / 4000
+	base := mapBase{"s\x00c": appendTime(nil, 10)}
+	for n := range keys {
+		base["s\x00k"+string(numbered(n))+strings.Repeat("k", keyBytes)] = appendHeader(nil, 10)
+	}
+	table := NewTable(base, Usage{Expiring: keys, Keys: keys + 1})
+	table.Sweep(math.MaxInt, math.MaxInt)
+	if size := table.Changed() * keyBytes; size > maxSweptBytes || size < maxSweptBytes*9/10 {
+		t.Errorf("the sweep deleted keys of %d bytes", size)
 	}
 }
 

@@ -2,8 +2,9 @@ package state
 
 // change is the value that an entry had before it was set.
 type change struct {
-	entry  entryID
-	before block
+	entry    entryID
+	before   block
+	fromBase bool // before was unchanged since the last checkpoint
 }
 
 // undoLog has the changes since the last commit. A module often rewrites one large value for each record, so the log releases

@@ -55,7 +55,7 @@ func (h Header) Set(r *record.Record, count int) {
 
 // Copy gives dst the count of src.
 func (h Header) Copy(dst, src *record.Record) {
-	if haveHeaders(dst, src) {
+	if len(dst.Headers)+len(src.Headers) > 0 {
 		h.Set(dst, h.Get(src))
 	}
 }
@@ -69,12 +69,8 @@ func (h Header) Keep(dst, src *record.Record) {
 
 // Restore gives the output of a stage the counts of its input, other than Routes.
 func Restore(dst, src *record.Record) {
-	if haveHeaders(dst, src) {
-		DeadLetters.Copy(dst, src)
-		Sinks.Keep(dst, src)
-	}
+	DeadLetters.Copy(dst, src)
+	Sinks.Keep(dst, src)
 }
-
-func haveHeaders(a, b *record.Record) bool { return len(a.Headers)+len(b.Headers) > 0 }
 
 func (h Header) matches(header record.RecordHeader) bool { return string(header.Key) == string(h) }

@@ -19,7 +19,6 @@ const (
 	markerVersion = 1
 	markerBytes   = 1 + 4*8
 	batchBytes    = 256 << 10
-	framingBytes  = 16 // of a record, at most
 )
 
 // Marker ends a checkpoint.
@@ -51,10 +50,10 @@ var builders = sync.Pool{New: func() any { return new(record.Builder) }}
 // The table must not change before that batch is applied.
 func (c *Copy) Checkpoint(table *state.Table, position int64, now time.Time) (data []byte, local *Batch, err error) {
 	local = &Batch{copy: c, checkpoint: make([]change, 0, table.Changed())}
-	total := framingBytes + markerBytes
+	total := state.FramingBytes + markerBytes
 	for key, value := range table.BorrowChanges() {
 		local.checkpoint = append(local.checkpoint, change{key, value})
-		total += framingBytes + len(key) + len(value)
+		total += state.FramingBytes + len(key) + len(value)
 	}
 	data = make([]byte, 0, total+(total/batchBytes+1)*record.HeaderSize)
 	w := builders.Get().(*record.Builder)

@@ -170,6 +170,8 @@ func TestStateBudget(t *testing.T) {
 	for memory, want := range map[int64]Budget{8: {4, 2}, 128: {64, 32}, 192: {64, 64}, 256: {64, 96}, 1024: {256, 384}} {
 		if got := StateBudget(memory << 20); got != (Budget{want.Database << 20, want.Tables << 20}) {
 			t.Errorf("%d MiB are divided into %+v, want %+v MiB", memory, got, want)
+		} else if memory <= 128 && got != EvenBudget(memory<<20) {
+			t.Errorf("%d MiB are not divided evenly: %+v", memory, got)
 		}
 	}
 }
