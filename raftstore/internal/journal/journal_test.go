@@ -83,6 +83,30 @@ func TestRecordsShareOneSync(t *testing.T) {
 	wantRecords(t, disk, sample(10), sample(5000))
 }
 
+func TestOverlappingCommitsReuseTheirBuffers(t *testing.T) {
+	var w *Writer
+	var next *Commit
+	s := new(source)
+	w = create(t, vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op) error {
+		if op.Kind == vfs.OpSyncData && w != nil && next == nil {
+			next = add(w, s, sample(1))
+		}
+		return nil
+	}))
+	buffers := map[*byte]bool{}
+	for c, i := add(w, s, sample(1)), 0; i < 5; c, i, next = next, i+1, nil {
+		if i >= 2 { // the first two grow when they are padded
+			buffers[&c.block[0]] = true
+		}
+		if err := c.Wait(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(buffers) != 2 {
+		t.Errorf("three commits used %d buffers", len(buffers))
+	}
+}
+
 func TestFullJournalRefusesUntilItsCheckpoint(t *testing.T) {
 	disk := vfs.NewMem()
 	w, broken, sound := create(t, disk), &source{err: syscall.EIO}, new(source)

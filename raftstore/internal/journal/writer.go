@@ -40,7 +40,7 @@ type Writer struct {
 	// turn has an element during each write and its sync. Linux reports a write error to only one of two concurrent
 	// syncs.
 	turn  chan struct{}
-	spare []byte // the buffer of an earlier commit; guarded by mu
+	spare [][]byte // guarded by mu; of earlier commits. Two are in use: one is written while the other collects records
 
 	mu      sync.Mutex // below turn
 	halves  [2]half
@@ -139,8 +139,7 @@ func (w *Writer) Add(s Source, p Place, data [][]byte, size int) *Commit {
 		if w.halves[w.active].sealed {
 			return nil
 		}
-		block := append(w.spare[:0], make([]byte, blockHeaderSize)...)
-		c, w.spare = &Commit{writer: w, half: &w.halves[w.active], block: block, done: make(chan struct{})}, nil
+		c = &Commit{writer: w, half: &w.halves[w.active], block: w.newBlockLocked(), done: make(chan struct{})}
 	}
 	h := c.half
 	if h.next+int64(len(c.block)+recordHeaderSize+len(p.Dir)+size) > h.end {
@@ -150,6 +149,14 @@ func (w *Writer) Add(s Source, p Place, data [][]byte, size int) *Commit {
 	c.block = appendRecord(c.block, p, data, size)
 	w.open, h.last, h.sources[s] = c, c, struct{}{}
 	return c
+}
+
+// newBlockLocked returns a block with an empty header.
+func (w *Writer) newBlockLocked() (block []byte) {
+	if last := len(w.spare) - 1; last >= 0 {
+		block, w.spare = w.spare[last][:0], w.spare[:last]
+	}
+	return append(block, make([]byte, blockHeaderSize)...)
 }
 
 func (w *Writer) sealLocked(h *half) {
@@ -195,7 +202,7 @@ func (w *Writer) write(c *Commit) error {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.spare, c.block, w.failure = block, nil, cmp.Or(w.failure, err)
+	w.spare, c.block, w.failure = append(w.spare, block), nil, cmp.Or(w.failure, err)
 	return err
 }
 
