@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -91,6 +92,8 @@ type Appended struct {
 // proposal is one Raft entry and the requests that share it.
 type proposal struct {
 	data       []byte
+	parts      [][]byte // of a shared proposal, until it is closed: the data of its requests
+	size       int      // of parts
 	ext        []byte
 	leadership replica.Leadership // under which its requests were checked
 	future     replica.Future     // once it was proposed and taken
@@ -290,12 +293,12 @@ func (w *appender) placeLocked(leadership replica.Leadership, pending *pendingAp
 	}
 }
 
-// joinLocked adds the request's bytes to the open proposal.
+// joinLocked adds the request's bytes to the open proposal. They are copied when it closes, unless no other request has joined.
 func (w *appender) joinLocked(pending *pendingAppend, data []byte) {
 	open := w.open
-	pending.proposal, pending.start, pending.joined = open, len(open.data), true
-	open.data = append(open.data, data...)
-	if len(open.data) >= maxShared {
+	pending.proposal, pending.start, pending.joined = open, open.size, true
+	open.parts, open.size = append(open.parts, data), open.size+len(data)
+	if open.size >= maxShared {
 		w.proposeOpenLocked()
 	}
 }
@@ -303,7 +306,12 @@ func (w *appender) joinLocked(pending *pendingAppend, data []byte) {
 // proposeOpenLocked closes the open proposal, if there is one, and hands it to the replica.
 func (w *appender) proposeOpenLocked() {
 	if open := w.open; open != nil {
-		w.open = nil
+		if len(open.parts) == 1 {
+			open.data = open.parts[0]
+		} else {
+			open.data = bytes.Join(open.parts, nil)
+		}
+		w.open, open.parts = nil, nil
 		w.proposeLocked(open)
 	}
 }

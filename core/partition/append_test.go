@@ -62,7 +62,7 @@ func TestLargeRequestsKeepTheOrder(t *testing.T) {
 	replicatest.Await(t, "the small request has joined", func() bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		return len(open.data) > 0
+		return open.size > 0
 	})
 	large := appendValues(t, p, &record.Producer{ID: 1, BaseSequence: 1}, strings.Repeat("x", 2*coalesceBelow))
 	release()
@@ -183,7 +183,7 @@ func TestRepetitionWaitsForThePending(t *testing.T) {
 	replicatest.Await(t, "the request has joined", func() bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		return len(open.data) > 0
+		return open.size > 0
 	})
 	again := &pendingAppend{seq: sequenced{id: 1}}
 	same, _, err := p.submit(again, Append{Data: batchOf(t, 0, &record.Producer{ID: 1}, "once")})

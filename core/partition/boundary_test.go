@@ -266,7 +266,7 @@ func TestSharedProposalsAreClosed(t *testing.T) {
 	for joined := 0; p.open == open && joined < 100; joined++ {
 		p.joinLocked(&pendingAppend{}, small)
 	}
-	size := len(open.data)
+	size := open.size
 	p.mu.Unlock()
 	if size < maxShared || size >= maxShared+len(small) {
 		t.Errorf("%d bytes of requests of %d share an entry", size, len(small))
