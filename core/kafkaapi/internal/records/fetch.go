@@ -2,6 +2,7 @@ package records
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -78,8 +79,10 @@ func (f *fetching) prepare(ctx context.Context, gaps gapEnds) {
 	}
 	f.resp.Topics, f.names = make([]kmsg.FetchResponseTopic, len(q.Topics)), make([]string, len(q.Topics))
 	for i, t := range q.Topics {
+		n := len(t.Partitions)
+		f.asked, f.outs, f.req.Partitions = slices.Grow(f.asked, n), slices.Grow(f.outs, n), slices.Grow(f.req.Partitions, n)
 		name, code := f.nameOf(ctx, t)
-		outs := make([]kmsg.FetchResponseTopicPartition, len(t.Partitions))
+		outs := make([]kmsg.FetchResponseTopicPartition, n)
 		f.names[i], f.resp.Topics[i] = name, kmsg.FetchResponseTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: outs}
 		for j, p := range t.Partitions {
 			if outs[j] = failedPartition(p.Partition, code); code != 0 {

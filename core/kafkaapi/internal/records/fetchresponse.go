@@ -1,6 +1,8 @@
 package records
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -19,7 +21,7 @@ type fetchResponse struct {
 
 // Segments implements wire.Segmented.
 func (r fetchResponse) Segments(out []byte) (segments []wire.Segment) {
-	out = kbin.AppendInt32(out, r.ThrottleMillis)
+	out = kbin.AppendInt32(slices.Grow(out, r.copiedBytes()), r.ThrottleMillis)
 	if r.Version >= 7 {
 		out = kbin.AppendInt32(kbin.AppendInt16(out, r.ErrorCode), r.SessionID)
 	}
@@ -53,6 +55,20 @@ func (r fetchResponse) Segments(out []byte) (segments []wire.Segment) {
 		out = r.appendTags(out)
 	}
 	return append(segments, wire.Segment{Bytes: r.appendTags(out)})
+}
+
+// copiedBytes is about the size of what Segments appends.
+func (r fetchResponse) copiedBytes() (size int) {
+	const topicBytes, partitionBytes = 32, 48
+	for _, t := range r.Topics {
+		size += topicBytes + len(t.Topic) + partitionBytes*len(t.Partitions)
+		for i := range t.Partitions {
+			if n := len(t.Partitions[i].RecordBatches); n <= maxCopied {
+				size += n
+			}
+		}
+	}
+	return size
 }
 
 // appendPartition appends all that precedes the length of the batches.
