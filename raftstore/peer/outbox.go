@@ -2,6 +2,7 @@ package peer
 
 import (
 	"net"
+	"runtime"
 	"sync"
 	"time"
 )
@@ -11,6 +12,8 @@ const (
 	batchBytes  = 1 << 20   // at which no more frames are added to a write
 	copiedBytes = 4 << 10   // parts up to this size are copied together: a vector of many small ones costs more
 	scratchSize = 64 << 10
+	// crowdedFor is the number of writes that let other senders go first, after a write has had several messages.
+	crowdedFor = 4
 	// writeTimeout is how long one write, of little more than batchBytes, may take.
 	writeTimeout = 10 * time.Second
 )
@@ -168,6 +171,12 @@ func (o *outbox) fill(w *write) bool {
 	for len(o.urgent)+len(o.queue.heads) == 0 && !o.closed {
 		o.changed.Wait()
 	}
+	if w.crowded > 0 && w.bytes < frameBytes {
+		// The partitions of one request send at about the same time, but the first has woken this goroutine ahead of the others.
+		o.mu.Unlock()
+		runtime.Gosched()
+		o.mu.Lock()
+	}
 	if o.closed {
 		return false
 	}
@@ -185,6 +194,9 @@ func (o *outbox) fill(w *write) bool {
 		}
 		o.queue.pass()
 	}
+	if w.crowded = max(w.crowded-1, 0); len(o.writing) > 1 {
+		w.crowded = crowdedFor
+	}
 	w.flush()
 	return true
 }
@@ -195,6 +207,7 @@ type write struct {
 	scratch  []byte
 	copied   int // bytes of scratch that are in buffers
 	bytes    int
+	crowded  int        // see crowdedFor; reset keeps it
 	complete []*message // of the last write; kept for its memory
 }
 
