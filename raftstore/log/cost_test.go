@@ -1,7 +1,9 @@
 package log
 
 import (
+	"bytes"
 	"fmt"
+	"math"
 	"runtime"
 	"testing"
 	"time"
@@ -151,6 +153,27 @@ func TestFewSegmentsStayOpen(t *testing.T) {
 	}
 	if err := l.Close(); err != nil || open != 0 {
 		t.Errorf("%d files are open after the end, %v", open, err)
+	}
+}
+
+func TestConsumersAtTheEndReadOnlyNewFrames(t *testing.T) {
+	const frameBytes = 1000
+	read := int64(0)
+	l := openLog(t, vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op) error {
+		if op.Kind == vfs.OpRead {
+			read += op.Length
+		}
+		return nil
+	}), Options{})
+	for index := uint64(1); index <= 2*FirstSegmentBytes/frameBytes; index++ {
+		offset, e := l.state.Load().tail().nextOffset, filling(index, frameBytes)
+		store(t, l, e)
+		for consumer := range 3 {
+			read = 0
+			if got, err := l.Read(nil, offset, math.MaxInt64, 1<<20); err != nil || !bytes.Equal(got, e.Data) || read != frameBytes {
+				t.Fatalf("entry %d, consumer %d: %d bytes were read for %d: %v", index, consumer, read, len(got), err)
+			}
+		}
 	}
 }
 

@@ -16,8 +16,10 @@ type reader struct {
 	files *directory
 
 	readersClosed atomic.Bool // set together with head.closed
-	cursor        readCursor
-	recent        recentHeads
+	cursor        readCursor  // after the last lookup by index, since Raft mostly asks for the next one
+	// The consumer of the last read of batches continues where it ended. Others start where it began.
+	began, ended readCursor
+	recent       recentHeads
 }
 
 // retrying runs a read with the present state, and again with a newer one if the read failed because the log

@@ -51,23 +51,34 @@ func (st *logState) segmentOfOffset(offset int64) int {
 	return sort.Search(len(st.segments), func(i int) bool { return st.segments[i].baseOffset > offset }) - 1
 }
 
+// seekBatch returns where to start looking for the frame that holds an offset.
+func (rd *reader) seekBatch(o openSegment, offset int64) scanStart {
+	notPassed := func(at scanStart) bool { return at.offset <= offset }
+	at := rd.began.advance(o.segment, o.seekOffset(o.index, offset), notPassed)
+	return rd.ended.advance(o.segment, at, notPassed)
+}
+
 func (rd *reader) readFrom(s *segment, r *batchReader) error {
 	o, err := rd.open(s)
 	if err != nil {
 		return err
 	}
 	defer s.release()
-	at, changed := o.seekOffset(o.index, r.offset), int64(0)
+	at, changed := rd.seekBatch(o, r.offset), int64(0)
 	if s.verified.wanted.Load() || r.got() > 0 { // the reader may want spans of this segment next
 		changed = vfs.ChangeTime(o.file)
 	}
 	vfs.BeforeTransfer(min(o.end.size-at.pos, int64(r.maxBytes-r.got())))
 	r.first, r.next = math.MaxInt64, 0
-	err = r.read(o, at)
+	err = r.read(o, &at)
 	if r.damaged {
 		s.verified.clear()
 	} else {
 		s.verified.add(r.first, r.next, changed, changed)
+	}
+	if r.first < r.next {
+		rd.began.set(s, r.began)
+		rd.ended.set(s, at)
 	}
 	return err
 }
@@ -82,14 +93,15 @@ type batchReader struct {
 	maxBytes int
 	done     bool
 
-	first, next int64 // the offsets of the current segment whose checksums were verified
+	first, next int64     // the offsets of the current segment whose checksums were verified
+	began       scanStart // of the frame at first
 	damaged     bool
 }
 
 func (r *batchReader) got() int { return len(r.dst) - r.start }
 
-// read collects from the segment's frame at a place on.
-func (r *batchReader) read(s openSegment, at scanStart) error {
+// read collects from the segment's frame at a place on, and moves at past the frames that it has used.
+func (r *batchReader) read(s openSegment, at *scanStart) error {
 	least := int64(0) // the next read must cover so many bytes
 	for !r.done && at.pos < s.end.size {
 		if r.got() > 0 && r.got() >= r.maxBytes {
@@ -110,7 +122,7 @@ func (r *batchReader) read(s openSegment, at scanStart) error {
 			return fmt.Errorf("read %s at %d: %w", s.name, at.pos, err)
 		}
 		var err error
-		if least, err = r.take(s, &at, chunk); err != nil {
+		if least, err = r.take(s, at, chunk); err != nil {
 			r.damaged = true
 			if r.done = r.got() > 0; r.done {
 				return nil // what is sound before the damage comes first; the next read begins at it
@@ -149,7 +161,9 @@ func (r *batchReader) take(s openSegment, at *scanStart, chunk []byte) (least in
 			if err := r.keep(payload[h.extLen:]); err != nil {
 				return 0, corrupt(s.name, at.pos, "%v", err)
 			}
-			r.first, r.next = min(r.first, h.baseOffset), h.nextOffset
+			if r.next = h.nextOffset; h.baseOffset < r.first {
+				r.first, r.began = h.baseOffset, *at
+			}
 		}
 		p += size
 		*at = at.next(&h)

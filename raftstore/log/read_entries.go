@@ -143,33 +143,9 @@ func nilIfEmpty(b []byte) []byte {
 	return b
 }
 
-// readCursor remembers where the last lookup by index ended, since raft mostly asks for the next index. A
-// segment pointer identifies one description of a file: after a truncation it matches none.
-type readCursor struct {
-	mu    sync.Mutex // covers the fields below
-	seg   *segment
-	start scanStart
-}
-
-// get returns the cursor's place if it is nearer to index than start.
-func (c *readCursor) get(s *segment, index uint64, start scanStart) scanStart {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.seg == s && c.start.index <= index && c.start.index > start.index {
-		return c.start
-	}
-	return start
-}
-
-func (c *readCursor) set(s *segment, start scanStart) {
-	c.mu.Lock()
-	c.seg, c.start = s, start
-	c.mu.Unlock()
-}
-
 // findIndex returns the position of the frame with a raft index, which the segment holds, and its header.
 func (rd *reader) findIndex(s openSegment, index uint64, h *frameHeader) (int64, error) {
-	at := rd.cursor.get(s.segment, index, s.seekIndex(s.index, index))
+	at := rd.cursor.advance(s.segment, s.seekIndex(s.index, index), func(at scanStart) bool { return at.index <= index })
 	buf := headerBuffers.Get().(*[]byte)
 	defer headerBuffers.Put(buf)
 	// Far from the target read many headers at once; at the target no more than one.

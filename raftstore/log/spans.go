@@ -85,7 +85,7 @@ func (rd *reader) findSpans(offset, limit int64, maxBytes int, verified bool) *S
 		return nil
 	}
 	defer s.release()
-	at := o.seekOffset(o.index, offset)
+	at := rd.seekBatch(o, offset)
 	if o.end.size-at.pos < minSpanBytes {
 		return nil
 	}

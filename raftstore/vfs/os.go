@@ -62,7 +62,9 @@ func openOS(name string, flag int) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &osFile{File: f, fd: int(f.Fd())}, nil
+	fd := int(f.Fd())
+	keepAccessTime(fd)
+	return &osFile{File: f, fd: fd}, nil
 }
 
 // Close waits for the calls that are under way; later ones fail with fs.ErrClosed.

@@ -10,6 +10,10 @@ import (
 // maxIovecs is the kernel's limit (UIO_MAXIOV) of buffers in one pwritev.
 const maxIovecs = 1024
 
+// keepAccessTime saves an update of the inode for each read that follows a write, which relatime still makes. Only the owner of
+// a file may ask for that.
+func keepAccessTime(fd int) { _, _ = unix.FcntlInt(uintptr(fd), unix.F_SETFL, unix.O_NOATIME) }
+
 func fallocate(fd int, size int64) error { return unix.Fallocate(fd, 0, 0, size) }
 
 func (f *osFile) zeroRange(from, to int64) error {

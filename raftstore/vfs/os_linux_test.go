@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"sync"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
@@ -72,5 +75,19 @@ func TestOSAppendsWithoutAllocating(t *testing.T) {
 	})
 	if n > 0 {
 		t.Errorf("an append and its sync allocate %v times", n)
+	}
+}
+
+func TestReadKeepsTheAccessTime(t *testing.T) {
+	name, old := filepath.Join(t.TempDir(), "file"), time.Unix(1000, 0)
+	f, err := vfs.OS().Create(name)
+	must(t, err)
+	defer f.Close()
+	_, err = f.WriteAt([]byte{1}, 0)
+	must(t, errors.Join(err, os.Chtimes(name, old, time.Time{})))
+	_, err = f.ReadAt(make([]byte, 1), 0)
+	var stat syscall.Stat_t
+	if must(t, errors.Join(err, syscall.Stat(name, &stat))); !time.Unix(stat.Atim.Unix()).Equal(old) {
+		t.Errorf("the access time is %v", stat.Atim)
 	}
 }

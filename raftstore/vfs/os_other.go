@@ -4,6 +4,8 @@ package vfs
 
 import "errors"
 
+func keepAccessTime(int) {}
+
 func fallocate(int, int64) error { return errors.ErrUnsupported }
 
 func (*osFile) zeroRange(int64, int64) error { return errors.ErrUnsupported }
