@@ -10,8 +10,9 @@ import (
 // stateWeight is what a changed byte of state counts for: the checkpoint copies it.
 const stateWeight = 2
 
-// maxCheckpointBytes is the most that a run adds to a checkpoint before its last call.
-const maxCheckpointBytes = 40 << 20
+// A run that has added more than splitCheckpointBytes to the next checkpoint is split. If it has only one source record, further timers
+// wait for the next one, and further records fail beyond maxCheckpointBytes.
+const splitCheckpointBytes, maxCheckpointBytes = 40 << 20, 48 << 20
 
 // noteChanges counts what a call has changed in the state.
 func (r *run) noteChanges(st *state.Stage) {
@@ -29,13 +30,15 @@ func (r *run) made() int {
 	return r.out.arena.Used() + r.out.sharingBytes() + notes*records + stateWeight*r.stateBytes
 }
 
+func (r *run) maySplit() bool { return r.in.MaySplit && len(r.in.Records) > 1 }
+
 // excess returns the reason why the run can make no further call, or "".
 func (r *run) excess() string {
 	switch {
 	case r.made()-r.out.sharingBytes()-r.out.narrowing.waste > maxRunBytes: // as with whole values
 		return fmt.Sprintf("the batch grew by more than %d bytes; send smaller batches", maxRunBytes)
 	case r.checkpointBytes > maxCheckpointBytes:
-		return fmt.Sprintf("one source record changes more than %d bytes of state in all its stages and timers", maxCheckpointBytes)
+		return fmt.Sprintf("one source record changes more than %d bytes of state", maxCheckpointBytes)
 	}
 	return ""
 }

@@ -44,10 +44,29 @@ func TestARunIsSplitBeforeItOverfillsACheckpoint(t *testing.T) {
 			stage := StageSpec{Module: "f", Hash: f.shelf.put(fillerModule(c.keysPerCall)), Limits: engine.Limits{FuelPerRecord: 1e9}}
 			in := input(slices.Repeat([]string{"v"}, 32)...)
 			in.MaySplit = true
-			ctx := WithState(t.Context(), &State{Table: table, End: math.MaxInt64})
+			ctx := WithState(t.Context(), &State{Table: table, Begin: math.MinInt64, End: math.MaxInt64})
 			if err := f.compile(t, abi.PlaceDerivation, stage).Run(ctx, in, new(Result)); !errors.Is(err, ErrSplit) {
 				t.Errorf("the run returned %v", err)
 			}
 		})
+	}
+}
+
+func TestTimersWaitRatherThanOverfillACheckpoint(t *testing.T) {
+	const timers = 20 // each adds 2.4 MB; all are within maxTimerBytes
+	f, table := newFixture(t, nil), state.NewTable(nil, state.Usage{})
+	for n := range timers {
+		table.Stage("f").SetTimer([]byte{byte(n)}, 0)
+	}
+	stage := StageSpec{Module: "f", Hash: f.shelf.put(fillerModule(100_000)), Limits: engine.Limits{FuelPerRecord: 1e9}}
+	p, ctx := f.compile(t, abi.PlaceDerivation, stage), WithState(t.Context(), &State{Table: table, Begin: math.MinInt64, End: math.MaxInt64})
+	for _, remain := range []bool{true, false} {
+		var out Result
+		if err := p.Run(ctx, input("v"), &out); err != nil || len(out.Faults) > 0 {
+			t.Fatalf("%v; faults: %+v", err, out.Faults)
+		}
+		if got := table.Stage("f").NextTimer() != math.MaxInt64; got != remain {
+			t.Errorf("timers remain: %t, want %t", got, remain)
+		}
 	}
 }

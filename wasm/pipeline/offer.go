@@ -77,7 +77,7 @@ func (o *offerer) covers(i int) bool {
 		return true
 	case o.wait > 0:
 		o.wait--
-	case len(o.input.records)-i >= minOffer && o.stage.made() <= maxRunBytes && o.stage.checkpointBytes <= maxCheckpointBytes:
+	case len(o.input.records)-i >= minOffer && o.stage.made() <= maxRunBytes:
 		if o.choose(i); len(o.times) >= minOffer {
 			o.first = i
 			o.end = i + o.offer()

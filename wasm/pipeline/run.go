@@ -174,7 +174,7 @@ func (r *run) calls() error {
 func (r *run) process(a, b int, searching bool) error {
 	s := r.current
 	if why := r.excess(); why != "" {
-		if r.in.MaySplit && len(r.in.Records) > 1 {
+		if r.maySplit() {
 			return ErrSplit
 		}
 		for i := a; i < b; i++ {

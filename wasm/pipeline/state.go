@@ -227,6 +227,13 @@ func (s *statefulRun) applyTick(idleTo int64) error {
 // fireTimers calls the stage for the timers that are due, until they have produced the stage's limit.
 func (s *statefulRun) fireTimers() error {
 	for s.timerBytes < s.current.timerBytes {
+		if s.checkpointBytes > splitCheckpointBytes {
+			if s.maySplit() {
+				return ErrSplit
+			}
+			s.timerBytes = s.current.timerBytes
+			break
+		}
 		key, at, due := s.st.PopTimer()
 		if !due {
 			s.passBound(s.st.Time())
