@@ -79,3 +79,11 @@ func TestValidateDecodesLargeInvalidValuesOnce(t *testing.T) {
 		t.Errorf("the rules and the library take %d units of fuel, the library alone %d", rules, library)
 	}
 }
+
+func TestAnAnchoredPatternIsTriedOnce(t *testing.T) {
+	values := slices.Repeat([]string{`{"a":"` + strings.Repeat("y", 500) + `"}`}, 100)
+	pattern := fuel(t, "filter", `{"keep":"value.a.matches('^[a-x]+$')"}`, values)
+	if prefix := fuel(t, "filter", `{"keep":"value.a.startsWith('x')"}`, values); prefix == 0 || pattern > 2*prefix {
+		t.Errorf("the pattern takes %d units of fuel and a prefix %d", pattern, prefix)
+	}
+}
