@@ -153,7 +153,6 @@ func (l listener) deploy(ctx context.Context, j job, input topic, d *deployment)
 
 // deploy never syncs Kafka's topics: jobs compare with Kafka's default durability.
 func (k *kafka) deploy(ctx context.Context, j job, input topic, d *deployment) error {
-	input.sync = false
 	d.pids = k.pids(input)
 	admin := topicAdmin{k.createEmpty, k.remove}
 	if err := d.createTopics(ctx, admin, j, input, j.streams == ""); err != nil || j.streams == "" {

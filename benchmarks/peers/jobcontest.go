@@ -46,7 +46,11 @@ func (c jobContest) sides(j job) (all []side, kafkaIndex int) {
 			if j.streams != "" {
 				product += " + Streams"
 			}
-			kafkaIndex, all = len(all), append(all, side{host, false, product, "no fsync"})
+			notes := "no fsync"
+			if j.synced {
+				notes = "fsync"
+			}
+			kafkaIndex, all = len(all), append(all, side{host, j.synced, product, notes})
 		case jobHost:
 			for _, flush := range c.flushes {
 				all = append(all, side{host, flush == "fsync", host.name(), flush})

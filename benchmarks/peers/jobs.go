@@ -28,6 +28,7 @@ type logic struct {
 	// stages are Wasmill's equivalent, given the names of the output topics.
 	stages  func(outputs []string) []client.Stage
 	derived bool // the stages run in a derivation instead of a write pipeline
+	synced  bool // Kafka syncs each write, as Wasmill does by default
 	outputs int
 	// output is the index of the topic that receives an event's result, or dropped.
 	output func(s *shape) int
@@ -56,6 +57,7 @@ var jobs = []job{
 	{"lookup-memory", "lookup, with the table of Streams in memory", 4, record.CodecNone, joining("lookup-memory", false)},
 	{"lookup-derived", "exactly-once left join with a table, 4 partitions", 4, record.CodecNone, joining("lookup-once", true)},
 	{"keyed", "keyed records, 100 partitions", 100, record.CodecNone, relaying},
+	{"keyed-synced", "keyed records, 100 partitions, and Kafka syncs too", 100, record.CodecNone, relayingSynced()},
 	{"keyed-zstd", "keyed records, 100 partitions, compressed by the producer", 100, record.CodecZstd, relaying},
 }
 
@@ -63,6 +65,12 @@ var relaying = logic{
 	outputs: 1,
 	output:  func(*shape) int { return 0 },
 	result:  func(dst []byte, n int, s *shape) []byte { return appendEvent(dst, n, s.plain) },
+}
+
+func relayingSynced() logic {
+	l := relaying
+	l.synced = true
+	return l
 }
 
 var cleaning = logic{
