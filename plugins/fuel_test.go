@@ -81,9 +81,9 @@ func TestValidateDecodesLargeInvalidValuesOnce(t *testing.T) {
 }
 
 func TestAnAnchoredPatternIsTriedOnce(t *testing.T) {
-	values := slices.Repeat([]string{`{"a":"` + strings.Repeat("y", 500) + `"}`}, 100)
-	pattern := fuel(t, "filter", `{"keep":"value.a.matches('^[a-x]+$')"}`, values)
-	if prefix := fuel(t, "filter", `{"keep":"value.a.startsWith('x')"}`, values); prefix == 0 || pattern > 2*prefix {
-		t.Errorf("the pattern takes %d units of fuel and a prefix %d", pattern, prefix)
+	values := slices.Repeat([]string{`{"a":"x` + strings.Repeat("y", 500) + `"}`}, 100)
+	found := fuel(t, "filter", `{"keep":"value.a matches '^[a-x]+'"}`, values)
+	if absent := fuel(t, "filter", `{"keep":"value.a matches '^[a-x]+$'"}`, values); found == 0 || absent > 2*found {
+		t.Errorf("a failed search takes %d units of fuel, and a match at the start %d", absent, found)
 	}
 }
