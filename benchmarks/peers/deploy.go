@@ -151,7 +151,6 @@ func (l listener) deploy(ctx context.Context, j job, input topic, d *deployment)
 	return l.brokers.deploy(ctx, j, input, d)
 }
 
-// deploy never syncs Kafka's topics: jobs compare with Kafka's default durability.
 func (k *kafka) deploy(ctx context.Context, j job, input topic, d *deployment) error {
 	d.pids = k.pids(input)
 	admin := topicAdmin{k.createEmpty, k.remove}

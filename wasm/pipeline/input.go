@@ -59,3 +59,6 @@ type Leaving struct {
 	Partition      int32  // of Topic; abi.ByKey: any
 	DeadLetter     bool   // the broker routes it, as on_error says, and not the module
 }
+
+// canSplit reports whether a run may end with ErrSplit.
+func (in *Input) canSplit() bool { return in.MaySplit && len(in.Records) > 1 }

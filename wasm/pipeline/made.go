@@ -14,10 +14,21 @@ const stateWeight = 2
 // wait for the next one, and further records fail beyond maxCheckpointBytes.
 const splitCheckpointBytes, maxCheckpointBytes = 40 << 20, 48 << 20
 
-// noteChanges counts what a call has changed in the state.
-func (r *run) noteChanges(st *state.Stage) {
-	r.stateBytes += st.Written()
-	r.checkpointBytes += st.Written() + state.FramingBytes*st.Writes()
+// stateChanges is the size of what a run has changed in the state, in bytes.
+type stateChanges struct {
+	written    int // by modules
+	checkpoint int // the most that the next checkpoint has grown by
+}
+
+func (c *stateChanges) addCall(st *state.Stage) {
+	c.written += st.Written()
+	c.checkpoint += st.Written() + state.FramingBytes*st.Writes()
+}
+
+// addTimer counts the removal of a timer that fires.
+func (c *stateChanges) addTimer(stage string, key []byte) {
+	const prefixBytes = 2 + 8 // the kind and the time
+	c.checkpoint += state.FramingBytes + len(stage) + prefixBytes + len(key)
 }
 
 // made is how much memory the run takes for what it made, in bytes. Copies of records share theirs, but not the notes on them.
@@ -27,20 +38,7 @@ func (r *run) made() int {
 	if r.from.sources != nil {
 		records += len(r.from.records)
 	}
-	return r.out.arena.Used() + r.out.sharingBytes() + notes*records + stateWeight*r.stateBytes
-}
-
-func (r *run) maySplit() bool { return r.in.MaySplit && len(r.in.Records) > 1 }
-
-// excess returns the reason why the run can make no further call, or "".
-func (r *run) excess() string {
-	switch {
-	case r.made()-r.out.sharingBytes()-r.out.narrowing.waste > maxRunBytes: // as with whole values
-		return fmt.Sprintf("the batch grew by more than %d bytes; send smaller batches", maxRunBytes)
-	case r.checkpointBytes > maxCheckpointBytes:
-		return fmt.Sprintf("one source record changes more than %d bytes of state", maxCheckpointBytes)
-	}
-	return ""
+	return r.out.arena.Used() + r.out.sharingBytes() + notes*records + stateWeight*r.changes.written
 }
 
 // hold counts what the run has made as memory of modules, unless it is little: a run may wait for an instance with it, and there

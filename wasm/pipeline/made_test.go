@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -49,6 +50,21 @@ func TestARunIsSplitBeforeItOverfillsACheckpoint(t *testing.T) {
 				t.Errorf("the run returned %v", err)
 			}
 		})
+	}
+}
+
+func TestThePartsOfOneRecordCannotOverfillACheckpoint(t *testing.T) {
+	const parts, fitting = 23, 21 // each adds 2.4 MB
+	f := newFixture(t, nil)
+	p := f.compile(t, abi.PlaceDerivation,
+		StageSpec{Module: "copies", Hash: f.shelf.put(wasmtest.Copies(parts))},
+		StageSpec{Module: "f", Hash: f.shelf.put(fillerModule(100_000)), Limits: engine.Limits{FuelPerRecord: 1e9}, OnError: abi.OnErrorDrop})
+	table, out := state.NewTable(nil, state.Usage{}), new(Result)
+	if err := p.Run(WithState(t.Context(), &State{Table: table, Begin: math.MinInt64, End: math.MaxInt64}), input("v"), out); err != nil {
+		t.Fatal(err)
+	}
+	if calls := table.Usage().Keys / 100_000; calls != fitting || len(out.Faults) == 0 || !strings.Contains(out.Faults[0].Message, "bytes of state") {
+		t.Errorf("%d parts have changed the state; faults: %+v", calls, out.Faults)
 	}
 }
 

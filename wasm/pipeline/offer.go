@@ -181,7 +181,7 @@ func (o *offerer) call(records []record.Record) (n int) {
 		s.st.Undo()
 	}
 	s.st.Counters.Keep()
-	s.noteChanges(s.st)
+	s.changes.addCall(s.st)
 	return n
 }
 

@@ -96,12 +96,11 @@ type run struct {
 	tables  stageTables // of current
 	windows windowResults
 
-	state           *State  // nil unless a stage is stateful
-	stateBytes      int     // changed by the run
-	checkpointBytes int     // the most that the run has added to the next checkpoint
-	overdue         *int64  // after a tick, the first timer that is due in an earlier stage and has not fired
-	bounds          []bound // of the input of current, in source order
-	nth             int     // in a stateful stage: calls so far for the same source record
+	state   *State // nil unless a stage is stateful
+	changes stateChanges
+	overdue *int64  // after a tick, the first timer that is due in an earlier stage and has not fired
+	bounds  []bound // of the input of current, in source order
+	nth     int     // in a stateful stage: calls so far for the same source record
 }
 
 // stage takes all records of r.from through s.
@@ -173,9 +172,14 @@ func (r *run) calls() error {
 // where the module fails on all, as calls that are likely to fail are not tried with many records.
 func (r *run) process(a, b int, searching bool) error {
 	s := r.current
-	if why := r.excess(); why != "" {
-		if r.maySplit() {
+	grown := r.made()-r.out.sharingBytes()-r.out.narrowing.waste > maxRunBytes // as with whole values
+	if grown || r.changes.checkpoint > maxCheckpointBytes {
+		if r.in.canSplit() {
 			return ErrSplit
+		}
+		why := fmt.Sprintf("the batch grew by more than %d bytes; send smaller batches", maxRunBytes)
+		if !grown {
+			why = fmt.Sprintf("one source record changes more than %d bytes of state; use timers to spread the work", maxCheckpointBytes)
 		}
 		for i := a; i < b; i++ {
 			r.fail(i, 0, why)

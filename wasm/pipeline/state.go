@@ -224,11 +224,11 @@ func (s *statefulRun) applyTick(idleTo int64) error {
 	return nil
 }
 
-// fireTimers calls the stage for the timers that are due, until they have produced the stage's limit.
+// fireTimers calls the stage for the timers that are due, until they have produced the stage's limit or filled a checkpoint.
 func (s *statefulRun) fireTimers() error {
 	for s.timerBytes < s.current.timerBytes {
-		if s.checkpointBytes > splitCheckpointBytes {
-			if s.maySplit() {
+		if s.changes.checkpoint > splitCheckpointBytes {
+			if s.in.canSplit() {
 				return ErrSplit
 			}
 			s.timerBytes = s.current.timerBytes
@@ -239,7 +239,7 @@ func (s *statefulRun) fireTimers() error {
 			s.passBound(s.st.Time())
 			return nil
 		}
-		s.checkpointBytes += state.FramingBytes + len(s.current.stateName) + len(key)
+		s.changes.addTimer(s.current.stateName, key)
 		s.from.records = []record.Record{{Key: key, Timestamp: at, OffsetDelta: noOffset}}
 		s.from.intact[0], s.call.Timer = false, true
 		size, err := s.statefulCall(s.st)
@@ -308,7 +308,7 @@ func (r *run) statefulCall(st *state.Stage) (size int, err error) {
 	if len(r.out.actions) == 0 && st.Written() > 0 {
 		r.raise(0, OutcomeAbsorbed)
 	}
-	r.noteChanges(st)
+	r.changes.addCall(st)
 	size = stateWeight * st.Written()
 	for i := range r.out.actions {
 		if size += timerItemBytes; r.out.actions[i].Record != nil {
