@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/wasmill/wasmill/wasm/engine"
-	"github.com/wasmill/wasmill/wasm/state"
 )
 
 // stateWeight is what a changed byte of state counts for: the checkpoint copies it.
@@ -14,21 +13,12 @@ const stateWeight = 2
 // wait for the next one, and further records fail beyond maxCheckpointBytes.
 const splitCheckpointBytes, maxCheckpointBytes = 40 << 20, 48 << 20
 
-// stateChanges is the size of what a run has changed in the state, in bytes.
-type stateChanges struct {
-	written    int // by modules
-	checkpoint int // the most that the next checkpoint has grown by
-}
-
-func (c *stateChanges) addCall(st *state.Stage) {
-	c.written += st.Written()
-	c.checkpoint += st.Written() + state.FramingBytes*st.Writes()
-}
-
-// addTimer counts the removal of a timer that fires.
-func (c *stateChanges) addTimer(stage string, key []byte) {
-	const prefixBytes = 2 + 8 // the kind and the time
-	c.checkpoint += state.FramingBytes + len(stage) + prefixBytes + len(key)
+// growth is the most that the run has added to the next checkpoint, in bytes. s may be nil.
+func (s *State) growth() int {
+	if s == nil {
+		return 0
+	}
+	return s.Table.Growth()
 }
 
 // made is how much memory the run takes for what it made, in bytes. Copies of records share theirs, but not the notes on them.
@@ -38,7 +28,7 @@ func (r *run) made() int {
 	if r.from.sources != nil {
 		records += len(r.from.records)
 	}
-	return r.out.arena.Used() + r.out.sharingBytes() + notes*records + stateWeight*r.changes.written
+	return r.out.arena.Used() + r.out.sharingBytes() + notes*records + stateWeight*r.written
 }
 
 // hold counts what the run has made as memory of modules, unless it is little: a run may wait for an instance with it, and there

@@ -181,7 +181,7 @@ func (o *offerer) call(records []record.Record) (n int) {
 		s.st.Undo()
 	}
 	s.st.Counters.Keep()
-	s.changes.addCall(s.st)
+	s.written += s.st.Written()
 	return n
 }
 

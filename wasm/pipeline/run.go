@@ -96,8 +96,8 @@ type run struct {
 	tables  stageTables // of current
 	windows windowResults
 
-	state   *State // nil unless a stage is stateful
-	changes stateChanges
+	state   *State  // nil unless a stage is stateful
+	written int     // bytes of state that modules have changed
 	overdue *int64  // after a tick, the first timer that is due in an earlier stage and has not fired
 	bounds  []bound // of the input of current, in source order
 	nth     int     // in a stateful stage: calls so far for the same source record
@@ -173,13 +173,13 @@ func (r *run) calls() error {
 func (r *run) process(a, b int, searching bool) error {
 	s := r.current
 	grown := r.made()-r.out.sharingBytes()-r.out.narrowing.waste > maxRunBytes // as with whole values
-	if grown || r.changes.checkpoint > maxCheckpointBytes {
+	if grown || r.state.growth() > maxCheckpointBytes {
 		if r.in.canSplit() {
 			return ErrSplit
 		}
 		why := fmt.Sprintf("the batch grew by more than %d bytes; send smaller batches", maxRunBytes)
 		if !grown {
-			why = fmt.Sprintf("one source record changes more than %d bytes of state; use timers to spread the work", maxCheckpointBytes)
+			why = fmt.Sprintf("the changes of state exceed %d bytes; use timers to spread the work", maxCheckpointBytes)
 		}
 		for i := a; i < b; i++ {
 			r.fail(i, 0, why)

@@ -215,7 +215,7 @@ func (s *statefulRun) applyTick(idleTo int64) error {
 	if !s.current.awaitsResults(s.state.Table) {
 		s.st.Advance(to)
 	}
-	if err := s.fireTimers(); err != nil || s.timerBytes < s.current.timerBytes {
+	if err := s.fireTimers(); err != nil || s.mayFire() {
 		return err
 	}
 	if next := s.st.NextTimer(); next <= s.st.Time() {
@@ -226,20 +226,12 @@ func (s *statefulRun) applyTick(idleTo int64) error {
 
 // fireTimers calls the stage for the timers that are due, until they have produced the stage's limit or filled a checkpoint.
 func (s *statefulRun) fireTimers() error {
-	for s.timerBytes < s.current.timerBytes {
-		if s.changes.checkpoint > splitCheckpointBytes {
-			if s.in.canSplit() {
-				return ErrSplit
-			}
-			s.timerBytes = s.current.timerBytes
-			break
-		}
+	for s.mayFire() {
 		key, at, due := s.st.PopTimer()
 		if !due {
 			s.passBound(s.st.Time())
 			return nil
 		}
-		s.changes.addTimer(s.current.stateName, key)
 		s.from.records = []record.Record{{Key: key, Timestamp: at, OffsetDelta: noOffset}}
 		s.from.intact[0], s.call.Timer = false, true
 		size, err := s.statefulCall(s.st)
@@ -248,8 +240,15 @@ func (s *statefulRun) fireTimers() error {
 		}
 		s.timerBytes += size + timerItemBytes + len(key)
 	}
+	if s.state.growth() > splitCheckpointBytes && s.in.canSplit() {
+		return ErrSplit
+	}
 	s.passBound(firedUntil(s.st))
 	return nil
+}
+
+func (s *statefulRun) mayFire() bool {
+	return s.timerBytes < s.current.timerBytes && s.state.growth() <= splitCheckpointBytes
 }
 
 // passBound notes the bound of the stage's outputs after the source record at hand. All timers up to fired have fired.
@@ -308,7 +307,7 @@ func (r *run) statefulCall(st *state.Stage) (size int, err error) {
 	if len(r.out.actions) == 0 && st.Written() > 0 {
 		r.raise(0, OutcomeAbsorbed)
 	}
-	r.changes.addCall(st)
+	r.written += st.Written()
 	size = stateWeight * st.Written()
 	for i := range r.out.actions {
 		if size += timerItemBytes; r.out.actions[i].Record != nil {

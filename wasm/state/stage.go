@@ -20,7 +20,7 @@ type Stage struct {
 	begun      clock // at Begin
 	mark       int
 	written    int
-	writes     int
+	tableBytes int // the table's written at Begin
 }
 
 // Stage opens the state of the stage with this name, which must not contain a zero byte.
@@ -46,7 +46,7 @@ func (t *Table) Stage(name string) *Stage {
 
 // Begin starts a call for a record or a timer, and advances stream time to its timestamp.
 func (s *Stage) Begin(timestamp int64) {
-	s.begun, s.mark, s.written, s.writes = s.clock, s.table.undo.beginCall(&s.table.entries), 0, 0
+	s.begun, s.mark, s.written, s.tableBytes = s.clock, s.table.undo.beginCall(&s.table.entries), 0, s.table.written
 	s.time, s.recordTime, s.readTime, s.usedExpiry = max(s.time, timestamp), unknown, false, false
 }
 
@@ -54,7 +54,7 @@ func (s *Stage) Begin(timestamp int64) {
 func (s *Stage) Undo() {
 	s.table.revert(s.mark)
 	s.Counters.undo()
-	s.timerFrom, s.timerAt, s.written, s.writes, s.readTime = s.begun.timerFrom, s.begun.timerAt, 0, 0, false
+	s.timerFrom, s.timerAt, s.written, s.table.written, s.readTime = s.begun.timerFrom, s.begun.timerAt, 0, s.tableBytes, false
 }
 
 // Abort reverts the call, including its effect on stream time.
@@ -65,9 +65,6 @@ func (s *Stage) Abort() {
 
 // Written is the size of the keys and values that the call has changed.
 func (s *Stage) Written() int { return s.written }
-
-// Writes is the number of changes that the call has made.
-func (s *Stage) Writes() int { return s.writes }
 
 // UsedExpiry reports whether the call has read or written a value that expires.
 func (s *Stage) UsedExpiry() bool { return s.usedExpiry }
@@ -102,7 +99,7 @@ func (s *Stage) timerKey(key []byte, at int64) []byte {
 
 // set stores the bytes of head and body. Without any, it deletes.
 func (s *Stage) set(key, head, body []byte) {
-	s.written, s.writes = s.written+len(key)+len(head)+len(body), s.writes+1
+	s.written += len(key) + len(head) + len(body)
 	s.table.setBlock(key, s.table.entries.add(head, body))
 }
 

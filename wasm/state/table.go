@@ -47,6 +47,7 @@ type Table struct {
 	changed int       // bytes of the keys and values of dirty
 	dirty   []entryID // may also have entries that were removed since
 	undo    undoLog
+	written int // bytes of the keys and values of the changes since the latest Mark
 
 	values, timers order
 	reads          ascent
@@ -141,6 +142,7 @@ func (t *Table) setBlock(key []byte, value block) {
 		return
 	}
 	t.undo.changes = append(t.undo.changes, change{id, e.value, !e.dirty && e.stored})
+	t.written += len(key) + int(value.size)
 	if !e.dirty {
 		e.dirty, t.changed = true, t.changed+len(key)+int(e.value.size)
 		e.join(inChanges, &t.dirty, id)
@@ -217,7 +219,14 @@ func (t *Table) isDirty(key []byte) bool {
 }
 
 // Mark returns a point that Rollback can return to, until Commit.
-func (t *Table) Mark() int { return t.undo.mark() }
+func (t *Table) Mark() int {
+	t.written = 0
+	return t.undo.mark()
+}
+
+// Growth is the most that the changes since the latest Mark add to the next checkpoint. The framing of a key counts once, except
+// for the changes of the latest call.
+func (t *Table) Growth() int { return t.written + FramingBytes*(len(t.undo.changes)-t.undo.pinned) }
 
 // Uncommitted reports whether there are changes since the last Commit.
 func (t *Table) Uncommitted() bool { return len(t.undo.changes) > 0 }
