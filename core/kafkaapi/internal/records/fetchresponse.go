@@ -9,8 +9,8 @@ import (
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/wire"
 )
 
-// maxCopied is the size up to which a copy of a partition's batches costs less than a segment.
-const maxCopied = 4 << 10
+// isCopied reports whether a copy of a partition's batches costs less than a segment.
+func isCopied(batches []byte) bool { return len(batches) <= 4<<10 }
 
 // fetchResponse is sent from the buffers that the batches were read into, or from their files. It has no aborted
 // transactions, and no tagged fields but the unknown ones of partitions.
@@ -43,7 +43,7 @@ func (r fetchResponse) Segments(out []byte) (segments []wire.Segment) {
 				batches.Bytes = p.RecordBatches
 			}
 			out = r.appendLength(r.appendPartition(out, p), len(batches.Bytes)+batches.FileSize)
-			if !inFile && len(batches.Bytes) <= maxCopied {
+			if !inFile && isCopied(batches.Bytes) {
 				out = append(out, batches.Bytes...)
 			} else {
 				segments, out = append(segments, wire.Segment{Bytes: out}, batches), out[len(out):]
@@ -63,8 +63,8 @@ func (r fetchResponse) copiedBytes() (size int) {
 	for _, t := range r.Topics {
 		size += topicBytes + len(t.Topic) + partitionBytes*len(t.Partitions)
 		for i := range t.Partitions {
-			if n := len(t.Partitions[i].RecordBatches); n <= maxCopied {
-				size += n
+			if batches := t.Partitions[i].RecordBatches; isCopied(batches) {
+				size += len(batches)
 			}
 		}
 	}
