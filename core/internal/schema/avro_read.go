@@ -34,6 +34,9 @@ type avroReader struct {
 }
 
 func (f *avroFormat) check(w *Scratch, payload []byte) (err error) {
+	if k := (avroSkipper{in: payload, budget: structureBudget(payload)}); k.value(f.root, 0) && k.at == len(payload) {
+		return nil
+	}
 	w.text, err = f.read(w.Meter, w.text[:0], payload, nil)
 	return err
 }

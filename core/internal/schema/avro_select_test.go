@@ -172,6 +172,9 @@ func TestAvroSelectionEqualsTheWholeConversion(t *testing.T) {
 				value[headerSize+r.IntN(len(value)-headerSize)] ^= 1 << r.IntN(8)
 			}
 			_, wholeErr := s.AppendJSON(nil, value)
+			if err := s.Check(&w, value); (err == nil) != (wholeErr == nil) {
+				t.Fatalf("seed %d, %q: the check returns %v, and the conversion %v", seed, value, err, wholeErr)
+			}
 			if covered := selection.Index(&w, value, nil) != nil; covered != (wholeErr == nil) {
 				t.Fatalf("seed %d, %q: covered is %t, and the error of the whole value %v", seed, value, covered, wholeErr)
 			} else if !covered {

@@ -27,9 +27,9 @@ type protoFormat struct {
 	mixed bool
 	// unordered is set for a text that a release without stored descriptors may have printed from a descriptor.
 	unordered bool
-	// firstPlan returns that of the first message, which must exist.
-	firstPlan func() *protoPlan
-	stamp     int32 // see Index
+	// plans returns the plans of all messages of the file.
+	plans func() protoPlans
+	stamp int32 // see Index
 }
 
 // compileProto accepts the text of a .proto file, or its descriptor in base64, which librdkafka's clients send.
@@ -52,7 +52,7 @@ func compileProto(m *workmem.Meter, source Source) (*Schema, error) {
 		return nil, err
 	}
 	f := &protoFormat{file: linked.file, extensions: extensionsOf(linked.file), unordered: registered == unordered, stamp: newStamp()}
-	f.firstPlan = sync.OnceValue(func() *protoPlan { return planOf(f.file.Messages().Get(0)) })
+	f.plans = sync.OnceValue(func() protoPlans { return plansOf(f.file) })
 	f.indexing, f.mixed = indexingOf(registered, linked, f.unordered), isMixed(linked.file.Messages())
 	s := &Schema{Text: source.Text, Registered: source.Registered, Flaw: linked.flaw, format: f, identity: []byte(unordered)}
 	s.bytes = kept

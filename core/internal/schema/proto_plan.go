@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
-	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -13,16 +12,43 @@ import (
 	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
 )
 
-// protoPlan reads the messages of one type without reflection, if they are canonical: parsing and marshaling such a message
-// returns its bytes. Serializers write nearly all messages so. Unknown fields, maps, groups and extensions are not canonical here.
+// Limits of the use of a plan for whole messages. A message of maxPlannedBytes cannot exceed maxProtoFields. maxPlannedFields
+// counts the declared fields of a message and of those around it.
+const maxPlannedBytes, maxPlannedFields = maxProtoFields, 2048
+
+// protoPlan reads and writes the messages of one type without reflection, if they are canonical: parsing and marshaling such a message
+// returns its bytes. Serializers write nearly all messages so. Unknown fields, map entries, groups, extensions and negative zeros
+// are not canonical here.
 type protoPlan struct {
-	fields []protoStep // in the order of their declaration, which is that of the JSON
+	descriptor protoreflect.MessageDescriptor
+	fields     []protoStep // in the order of their declaration, which is that of the JSON
+	byName     map[string]*protoStep
 	// marshaled are the same fields in the order of the encoding. ordered says that both orders are equal.
 	marshaled []*protoStep
 	ordered   bool
 	supported bool // it has no required field, which marshaling would check
 	jsonBytes int  // of its names and defaults, at most
 }
+
+// The indexes of the fields of a map entry.
+const entryKey, entryValue = 0, 1
+
+// isRegularEntry reports whether a message is a map entry as compilers declare it. A registered descriptor can have others.
+func isRegularEntry(m protoreflect.MessageDescriptor) bool {
+	if m == nil || !m.IsMapEntry() || m.Fields().Len() != 2 || m.Oneofs().Len() > 0 {
+		return false
+	}
+	_, nested := m.Parent().(protoreflect.MessageDescriptor)
+	key, value := m.Fields().Get(entryKey), m.Fields().Get(entryValue)
+	return nested && key.Number() == 1 && value.Number() == 2 && value.Kind() != protoreflect.GroupKind &&
+		key.Cardinality() == protoreflect.Optional && value.Cardinality() == protoreflect.Optional
+}
+
+func (plan *protoPlan) hasStringKey() bool {
+	return plan.fields[entryKey].kind == protoreflect.StringKind
+}
+
+type protoPlans map[protoreflect.MessageDescriptor]*protoPlan
 
 // protoStep is one field of a protoPlan.
 type protoStep struct {
@@ -38,7 +64,8 @@ type protoStep struct {
 	jsonBytes  int            // of one value, apart from the content of strings and bytes
 	message    *protoPlan
 
-	presence, list, packed, isMap bool
+	presence, packed, isMap bool
+	list                    bool // also for a map, which is a list of entries
 }
 
 func wireType(kind protoreflect.Kind) protowire.Type {
@@ -54,25 +81,32 @@ func wireType(kind protoreflect.Kind) protowire.Type {
 	}
 }
 
-// protoPlanner makes the plans of a message and of those that it can contain.
+// protoPlanner makes the plans of a file's messages and of those that they can contain.
 type protoPlanner struct {
-	plans   map[protoreflect.MessageDescriptor]*protoPlan
+	plans   protoPlans
 	pending []protoreflect.MessageDescriptor
 	enums   map[protoreflect.EnumDescriptor]int // the length of the longest name
 }
 
-func planOf(root protoreflect.MessageDescriptor) *protoPlan {
-	p := protoPlanner{plans: map[protoreflect.MessageDescriptor]*protoPlan{}, enums: map[protoreflect.EnumDescriptor]int{}}
-	plan := p.find(root)
+func plansOf(file protoreflect.FileDescriptor) protoPlans {
+	p := protoPlanner{plans: protoPlans{}, enums: map[protoreflect.EnumDescriptor]int{}}
+	p.findAll(file.Messages())
 	for i := 0; i < len(p.pending); i++ {
 		p.fill(p.pending[i])
 	}
-	return plan
+	return p.plans
+}
+
+func (p *protoPlanner) findAll(level protoreflect.MessageDescriptors) {
+	for i := range level.Len() {
+		p.find(level.Get(i))
+		p.findAll(level.Get(i).Messages())
+	}
 }
 
 func (p *protoPlanner) find(m protoreflect.MessageDescriptor) *protoPlan {
 	if p.plans[m] == nil {
-		p.plans[m], p.pending = new(protoPlan), append(p.pending, m)
+		p.plans[m], p.pending = &protoPlan{descriptor: m}, append(p.pending, m)
 	}
 	return p.plans[m]
 }
@@ -80,14 +114,17 @@ func (p *protoPlanner) find(m protoreflect.MessageDescriptor) *protoPlan {
 func (p *protoPlanner) fill(m protoreflect.MessageDescriptor) {
 	plan := p.plans[m]
 	plan.fields, plan.supported = make([]protoStep, m.Fields().Len()), m.RequiredNumbers().Len() == 0
+	plan.byName = make(map[string]*protoStep, len(plan.fields))
 	for i := range plan.fields {
 		plan.fields[i] = p.step(m.Fields().Get(i))
 		f := &plan.fields[i]
+		plan.byName[string(f.descriptor.Name())] = f
 		plan.jsonBytes += len(f.key) + f.jsonBytes
-		if oneof := f.descriptor.ContainingOneof(); oneof != nil && oneof.IsSynthetic() && oneof.Fields().Len() > 1 {
+		if oneof := f.descriptor.ContainingOneof(); oneof != nil && oneof.IsSynthetic() && oneof.Fields().Len() > 1 ||
+			f.isMap != isRegularEntry(f.descriptor.Message()) {
 			plan.supported = false // no compiler writes such a descriptor
 		}
-		if !f.isMap && f.kind != protoreflect.GroupKind {
+		if f.kind != protoreflect.GroupKind {
 			plan.marshaled = append(plan.marshaled, f)
 		}
 	}
@@ -102,7 +139,8 @@ func (p *protoPlanner) fill(m protoreflect.MessageDescriptor) {
 func (p *protoPlanner) step(fd protoreflect.FieldDescriptor) protoStep {
 	f := protoStep{
 		descriptor: fd, index: fd.Index(), position: -1, key: string(jsondoc.AppendString(nil, string(fd.Name()))) + ":", kind: fd.Kind(),
-		wire: wireType(fd.Kind()), jsonBytes: valueBytes, presence: fd.HasPresence(), list: fd.IsList(), packed: fd.IsPacked(),
+		wire: wireType(fd.Kind()), jsonBytes: valueBytes, list: fd.IsList() || fd.IsMap(), packed: fd.IsPacked(),
+		presence: fd.HasPresence() || isRegularEntry(fd.ContainingMessage()), // an entry also has its default values
 	}
 	if f.tag = protowire.EncodeTag(fd.Number(), f.wire); f.packed {
 		f.tag = protowire.EncodeTag(fd.Number(), protowire.BytesType)
@@ -169,94 +207,6 @@ func delimited(in []byte, at int) (length uint64, end int) {
 		return 0, -1
 	}
 	return length, at + size + int(length)
-}
-
-// protoChecker decides whether a payload is canonical, and whether its JSON certainly fits a budget.
-type protoChecker struct {
-	budget int // bytes of JSON, apart from the content of strings and bytes
-}
-
-// message checks the end of in, from an offset on. bounds, unless it is nil, gets those of an Index.
-func (c *protoChecker) message(plan *protoPlan, in []byte, at, depth int, bounds []int32) bool {
-	if c.budget -= plan.jsonBytes; c.budget < 0 || !plan.supported || depth >= maxProtoDepth/2 {
-		return false
-	}
-	oneof, bounded := 0, 0
-	for rest := plan.marshaled; at < len(in); {
-		tag := uint64(in[at])
-		if tag >= 0x80 {
-			tag, _ = shortestVarint(in, at)
-		}
-		for len(rest) > 0 && rest[0].tag != tag {
-			rest = rest[1:]
-		}
-		if len(rest) == 0 || rest[0].oneof > 0 && rest[0].oneof == oneof {
-			return false
-		}
-		f := rest[0]
-		for ; bounds != nil && bounded <= f.position; bounded++ {
-			bounds[bounded] = int32(at)
-		}
-		if oneof = f.oneof; !f.list || f.packed {
-			rest = rest[1:]
-		}
-		at += f.tagBytes
-		switch end := f.shortText(in, at); {
-		case end > 0 && isASCII(in, at+1, end):
-			at = end
-		case f.packed:
-			at = c.packed(f, in, at)
-		default:
-			at = c.value(f, in, at, depth)
-		}
-		if at < 0 {
-			return false
-		}
-	}
-	for ; bounded < len(bounds); bounded++ {
-		bounds[bounded] = int32(at)
-	}
-	return c.budget >= 0
-}
-
-// packed is value for a packed list.
-func (c *protoChecker) packed(f *protoStep, in []byte, at int) (end int) {
-	length, end := delimited(in, at)
-	if length == 0 {
-		return -1
-	}
-	for at = end - int(length); at >= 0 && at < end; {
-		at = c.value(f, in[:end], at, 0)
-	}
-	return at
-}
-
-// value returns the offset after a value, or a negative number.
-func (c *protoChecker) value(f *protoStep, in []byte, at, depth int) (end int) {
-	value, end := f.read(in, at)
-	valid := end >= 0 && (value != 0 || f.presence || f.list)
-	if f.list { // the plan has counted any other value, so adding or removing a string does not change the cost in an Index
-		c.budget -= f.jsonBytes
-	}
-	switch f.kind {
-	case protoreflect.StringKind:
-		valid = valid && (isASCII(in, end-int(value), end) || utf8.Valid(in[end-int(value):end]))
-	case protoreflect.MessageKind:
-		valid = valid && c.message(f.message, in[:end], end-int(value), depth+1, nil)
-	case protoreflect.BoolKind:
-		valid = valid && value <= 1
-	case protoreflect.Int32Kind, protoreflect.EnumKind:
-		valid = valid && uint64(int32(value)) == value
-	case protoreflect.Uint32Kind, protoreflect.Sint32Kind:
-		valid = valid && value <= math.MaxUint32
-	case protoreflect.FloatKind: // the library converts it to 64 bits, which can change the bits of a NaN
-		valid = valid && !math.IsNaN(float64(math.Float32frombits(uint32(value))))
-	default:
-	}
-	if !valid {
-		return -1
-	}
-	return end
 }
 
 // locate appends the range of each field, with its tags, in the order of declaration. in must be canonical from the offset on.

@@ -134,6 +134,9 @@ func (f *protoFormat) countFields(message protoreflect.MessageDescriptor, b []by
 }
 
 func (f *protoFormat) check(w *Scratch, payload []byte) error {
+	if plan, _ := f.planFor(payload); plan != nil {
+		return nil
+	}
 	if _, _, err := f.parse(w.Meter, payload); !errors.Is(err, ErrUnclearIndex) { // a value that fits several types is valid
 		return err
 	}
@@ -141,6 +144,9 @@ func (f *protoFormat) check(w *Scratch, payload []byte) error {
 }
 
 func (f *protoFormat) appendJSON(memory *workmem.Meter, dst, payload []byte) ([]byte, error) {
+	if plan, at := f.planFor(payload); plan != nil {
+		return f.printer(memory, dst, payload).printPlanned(plan, payload, at)
+	}
 	m, _, err := f.parse(memory, payload)
 	if err != nil {
 		return dst, err
@@ -153,6 +159,11 @@ func (f *protoFormat) printer(memory *workmem.Meter, dst, payload []byte) *proto
 }
 
 func (f *protoFormat) appendRenamed(memory *workmem.Meter, dst, payload []byte, renames *Renames) ([]byte, error) {
+	if renames.root == nil {
+		if plan, at := f.planFor(payload); plan != nil && !renames.incomplete[protoObject{plan.descriptor, f.extensions}] {
+			return f.printer(memory, dst, payload).printPlanned(plan, payload, at)
+		}
+	}
 	m, _, err := f.parseWith(memory, payload, renames.hides)
 	if err != nil {
 		return dst, err

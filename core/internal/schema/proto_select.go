@@ -1,8 +1,6 @@
 package schema
 
 import (
-	"slices"
-
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -25,7 +23,7 @@ func (f *protoFormat) selection(names []string, renames *Renames) *Selection {
 	if renames != nil && renames.incomplete[protoObject{message, f.extensions}] {
 		return nil
 	}
-	s := &protoSelection{format: f, plan: f.firstPlan(), chosen: make([]bool, message.Fields().Len())}
+	s := &protoSelection{format: f, plan: f.plans()[message], chosen: make([]bool, message.Fields().Len())}
 	for _, name := range names {
 		if fd := message.Fields().ByName(protoreflect.Name(name)); fd != nil {
 			s.chosen[fd.Index()] = true
@@ -54,7 +52,7 @@ func (f *protoStep) placeIn(index Index) jsondoc.Span {
 }
 
 func (s *protoSelection) appendJSON(w *Scratch, dst, payload []byte, index Index) ([]byte, error) {
-	p := plannedPrinter{protoPrinter{out: append(dst, '{'), output: outputFor(w.Meter, dst, payload)}, w}
+	p := plannedPrinter{protoPrinter{out: append(dst, '{'), output: outputFor(w.Meter, dst, payload)}, &w.places}
 	for _, f := range s.fields {
 		if err := p.member(f, payload, f.placeIn(index)); err != nil {
 			return p.out, err
@@ -63,12 +61,12 @@ func (s *protoSelection) appendJSON(w *Scratch, dst, payload []byte, index Index
 	return append(p.out, '}'), nil
 }
 
-func (s *protoSelection) encode(w *Scratch, dst, text, payload []byte, _ Index) ([]byte, error) {
-	return s.format.encodeSome(w, dst, text, payload, s.chosen)
+func (s *protoSelection) encode(w *Scratch, dst, text, payload []byte, index Index) ([]byte, error) {
+	return s.format.encodeSome(w, dst, text, &keptFields{payload, s.chosen, index})
 }
 
 func (s *protoSelection) splice(w *Scratch, dst, text, payload []byte, index Index) (_ []byte, ok bool) {
-	printer := plannedPrinter{protoPrinter{out: w.text, output: outputFor(w.Meter, nil, payload)}, w}
+	printer := plannedPrinter{protoPrinter{out: w.text, output: outputFor(w.Meter, nil, payload)}, &w.places}
 	splicer := protoSplicer{printer: printer, rest: text, out: dst}
 	if !s.plan.ordered || !splicer.rest.SkipByte('{') {
 		return nil, false
@@ -87,88 +85,6 @@ func (s *protoSelection) splice(w *Scratch, dst, text, payload []byte, index Ind
 	}
 	w.text = splicer.printer.out
 	return append(splicer.out, payload[copied:]...), string(splicer.rest) == "}"
-}
-
-// plannedPrinter is protoPrinter for canonical payloads.
-type plannedPrinter struct {
-	protoPrinter
-	scratch *Scratch
-}
-
-// eachField visits the places of the fields in the end of in, until visit returns false.
-func (p *plannedPrinter) eachField(plan *protoPlan, in []byte, at int, visit func(f *protoStep, place jsondoc.Span) bool) (all bool) {
-	base := len(p.scratch.places)
-	p.scratch.places, all = plan.locate(p.scratch.places, in, at), true
-	for i := 0; all && i < len(plan.fields); i++ {
-		all = visit(&plan.fields[i], p.scratch.places[base+i])
-	}
-	p.scratch.places = p.scratch.places[:base]
-	return all
-}
-
-// isShown reports whether the JSON has a field.
-func (f *protoStep) isShown(place jsondoc.Span) bool { return place.From < place.To || !f.presence }
-
-func (p *plannedPrinter) object(plan *protoPlan, in []byte, at int) (err error) {
-	p.out = append(p.out, '{')
-	p.eachField(plan, in, at, func(f *protoStep, place jsondoc.Span) bool {
-		err = p.member(f, in, place)
-		return err == nil
-	})
-	p.out = append(p.out, '}')
-	return err
-}
-
-func (p *plannedPrinter) member(f *protoStep, in []byte, place jsondoc.Span) error {
-	if !f.isShown(place) {
-		return nil
-	}
-	p.separate()
-	p.out = append(p.out, f.key...)
-	return p.values(f, in[:place.To], int(place.From))
-}
-
-// values prints a field, which is the end of in.
-func (p *plannedPrinter) values(f *protoStep, in []byte, at int) (err error) {
-	tagBytes := f.tagBytes
-	switch {
-	case f.isMap:
-		p.out = append(p.out, "{}"...)
-		return nil
-	case !f.list && at == len(in):
-		return p.single(f.descriptor, f.descriptor.Default())
-	case !f.list:
-		_, err = p.value(f, in, at+tagBytes)
-		return err
-	case f.packed && at < len(in):
-		length, end := delimited(in, at+tagBytes)
-		at, tagBytes = end-int(length), 0
-	}
-	for p.out = append(p.out, '['); at < len(in) && err == nil; {
-		p.separate()
-		at, err = p.value(f, in, at+tagBytes)
-	}
-	p.out = append(p.out, ']')
-	return err
-}
-
-func (p *plannedPrinter) value(f *protoStep, in []byte, at int) (end int, err error) {
-	end = f.shortText(in, at)
-	value := uint64(end - at - 1)
-	if end == 0 {
-		value, end = f.read(in, at)
-	}
-	switch f.kind {
-	case protoreflect.MessageKind:
-		return end, p.object(f.message, in[:end], end-int(value))
-	case protoreflect.StringKind:
-		if text := in[end-int(value) : end]; jsondoc.PlainPrefix(text) == len(text) {
-			p.out = append(append(append(p.out, '"'), text...), '"')
-			return end, p.admit(len(p.out))
-		}
-	default:
-	}
-	return end, p.single(f.descriptor, f.scalar(value, in, end))
 }
 
 // protoSplicer is avroSplicer for canonical payloads: the JSON must be what plannedPrinter has made, except that strings outside
@@ -211,8 +127,7 @@ func (s *protoSplicer) field(f *protoStep, in []byte, at int) bool {
 		s.out = protowire.AppendVarint(s.out, f.tag)
 		start := len(s.out)
 		ok := s.object(f.message, in, end-int(length))
-		var size [10]byte
-		s.out = slices.Insert(s.out, start, protowire.AppendVarint(size[:0], uint64(len(s.out)-start))...)
+		s.out = insertLength(s.out, start)
 		return ok
 	}
 	s.printer.out, s.out = s.printer.out[:0], append(s.out, in[at:]...)

@@ -33,7 +33,8 @@ func (r *sampler) protoSchema() string {
 			text += fmt.Sprintf("%s%s f%d = %d;", labels[r.IntN(len(labels))], types[r.IntN(len(types))], i, numbers[i])
 		}
 		text += []string{
-			"", "", fmt.Sprintf("map<string, string> f6 = %d;", numbers[6]),
+			"", "",
+			fmt.Sprintf("map<%s, %s> f6 = %d;", []string{"string", "string", "int32"}[r.IntN(3)], types[r.IntN(len(types))], numbers[6]),
 			fmt.Sprintf("oneof o { string f7 = %d; M1 f8 = %d; }", numbers[7], numbers[8]),
 		}[r.IntN(4)] + "}"
 	}
@@ -74,8 +75,8 @@ func (r *sampler) protoMessage(of protoreflect.MessageDescriptor, depth int) *dy
 		switch fd := of.Fields().Get(i); {
 		case r.IntN(5) == 0 || depth > 2 && fd.Message() != nil:
 		case fd.IsMap():
-			if r.IntN(4) == 0 {
-				m.Mutable(fd).Map().Set(protoreflect.ValueOf("k").MapKey(), protoreflect.ValueOf("v"))
+			for range r.IntN(4) {
+				m.Mutable(fd).Map().Set(r.protoValue(fd.MapKey(), depth).MapKey(), r.protoValue(fd.MapValue(), depth))
 			}
 		case fd.IsList():
 			for range r.IntN(3) {
@@ -116,16 +117,16 @@ func (r *sampler) protoPayload(t *testing.T, of protoreflect.MessageDescriptor) 
 func TestProtobufSelectionEqualsTheWholeConversion(t *testing.T) {
 	var w Scratch
 	spliced, refused, whole := 0, 0, 0
-	for seed := range uint64(500) {
+	for seed := range uint64(700) {
 		r := &sampler{Rand: rand.New(rand.NewPCG(seed, 2))}
 		text := r.protoSchema()
 		s := compiled(t, Protobuf, text)
 		chosen := slices.DeleteFunc(strings.Fields("f0 f1 f2 f3 f4 f5 f6 f7 f8"), func(string) bool { return r.IntN(3) == 0 })
-		selection := s.Select(chosen)
+		selection, library := s.Select(chosen), reflective(t, text)
 		for range 40 {
 			payload := r.protoPayload(t, s.format.(*protoFormat).file.Messages().Get(0))
 			value := framed(string(payload))
-			all, wholeErr := s.AppendJSON(nil, value)
+			all, wholeErr := library.AppendJSON(nil, value)
 			switch covered := selection.Index(&w, value, nil) != nil; {
 			case covered && wholeErr != nil:
 				t.Fatalf("seed %d: %q is covered, but %v", seed, value, wholeErr)

@@ -17,13 +17,19 @@ import (
 
 // encode applies the differences between two JSON forms to the original message, which keeps its unknown fields.
 func (f *protoFormat) encode(w *Scratch, dst, text, original []byte) ([]byte, error) {
-	return f.encodeSome(w, dst, text, original, nil)
+	return f.encodeSome(w, dst, text, &keptFields{payload: original})
 }
 
-// encodeSome is encode for JSON that has only the chosen fields of the message, by their indexes. nil chooses all.
-func (f *protoFormat) encodeSome(w *Scratch, dst, text, original []byte, chosen []bool) ([]byte, error) {
+// encodeSome is encode for JSON that may omit some fields of the original, which is kept.payload.
+func (f *protoFormat) encodeSome(w *Scratch, dst, text []byte, kept *keptFields) ([]byte, error) {
+	original := kept.payload
 	if err := index(w.Meter, &w.made, text); err != nil {
 		return nil, err
+	}
+	if plan, at := f.planFor(original); plan != nil {
+		if out, ok := plan.write(w, append(dst, original[:at]...), kept); ok {
+			return out, nil
+		}
 	}
 	m, indexes, err := f.parse(w.Meter, original)
 	if err != nil {
@@ -41,7 +47,7 @@ func (f *protoFormat) encodeSome(w *Scratch, dst, text, original []byte, chosen 
 		return nil, err
 	}
 	others := map[protoreflect.FieldDescriptor]protoreflect.Value{}
-	for i, isChosen := range chosen {
+	for i, isChosen := range kept.chosen {
 		if fd := m.Descriptor().Fields().Get(i); !isChosen && m.Has(fd) {
 			others[fd] = m.Get(fd)
 		}
@@ -80,6 +86,9 @@ func (f *protoFormat) firstMessage() (_ protoreflect.MessageDescriptor, indexes 
 func (f *protoFormat) createMessage(w *Scratch, dst, text []byte, message protoreflect.MessageDescriptor) ([]byte, error) {
 	if err := cmp.Or(index(w.Meter, &w.made, text), w.Meter.Charge(2*len(text))); err != nil {
 		return nil, err
+	}
+	if out, ok := f.plans()[message].write(w, dst, &keptFields{}); ok {
+		return out, nil
 	}
 	m := dynamicpb.NewMessage(message)
 	if err := (protoEditor{f.extensions, w.Meter}).updateMessage(m, w.made.Root(), jsondoc.Value{}); err != nil {

@@ -250,6 +250,9 @@ func (s *Schema) checked(w *Scratch, dst, value []byte, err error) ([]byte, erro
 // jsonLimit bounds the JSON of a payload: a few bytes can stand for any number of nulls or default values.
 func jsonLimit(payload []byte) int { return min(16<<20, 64<<10+256*len(payload)) }
 
+// structureBudget is the part of jsonLimit that remains if each byte of the payload is in a string and needs an escape.
+func structureBudget(payload []byte) int { return jsonLimit(payload) - len(`\u0000`)*len(payload) }
+
 var errExpands = errors.New("its JSON form is too large")
 
 // jsonForms returns a schema that is written in JSON without white space, and also with sorted attributes.

@@ -59,7 +59,7 @@ func (s *Selection) Index(w *Scratch, value []byte, known Index) Index {
 	if s == nil || len(payload) > maxSelectedBytes {
 		return nil
 	}
-	budget := jsonLimit(payload) / 2 // the other half is for the content of strings and bytes
+	budget := structureBudget(payload)
 	if len(known) > 0 && known[indexStamp] == s.stamp && int(known[indexCost]) <= budget {
 		return known
 	}

@@ -46,7 +46,7 @@ func (f *protoFormat) declaresAll(message protoreflect.MessageDescriptor, b []by
 		}
 		fd, n := f.extensions.fieldByNumber(message, number), protowire.ConsumeFieldValue(number, kind, b[tag:])
 		if fd == nil || n < 0 || kind == protowire.StartGroupType || fd.Kind() == protoreflect.GroupKind ||
-			kind != wireTypeOf(fd.Kind()) && (kind != protowire.BytesType || !fd.IsList()) {
+			kind != wireType(fd.Kind()) && (kind != protowire.BytesType || !fd.IsList()) {
 			return false
 		}
 		if fd.Message() != nil {
@@ -57,19 +57,6 @@ func (f *protoFormat) declaresAll(message protoreflect.MessageDescriptor, b []by
 		b = b[tag+n:]
 	}
 	return true
-}
-
-func wireTypeOf(kind protoreflect.Kind) protowire.Type {
-	switch kind {
-	case protoreflect.StringKind, protoreflect.BytesKind, protoreflect.MessageKind:
-		return protowire.BytesType
-	case protoreflect.Fixed32Kind, protoreflect.Sfixed32Kind, protoreflect.FloatKind:
-		return protowire.Fixed32Type
-	case protoreflect.Fixed64Kind, protoreflect.Sfixed64Kind, protoreflect.DoubleKind:
-		return protowire.Fixed64Type
-	default:
-		return protowire.VarintType
-	}
 }
 
 // hasUnknownAt is hasUnknown for the messages that keys lead to.
