@@ -102,6 +102,9 @@ func TestConformanceOfRealStore(t *testing.T) {
 				return len(listed.Uploads)
 			}
 			test(t, subject{&Store{Backend: s, Timeout: timeout}, unfinished})
+			if name == "uploads" && !s.checksums.useCRC.Load() {
+				t.Error("the uploads use MD5")
+			}
 		})
 	}
 }

@@ -44,6 +44,7 @@ type S3 struct {
 	bucket, prefix string
 	exactNames     bool
 	encryption     encrypt.ServerSide // nil for the bucket's default
+	checksums      checksumChoice
 }
 
 // NewS3 checks the options. It does not connect.

@@ -3,8 +3,6 @@ package objectstore
 import (
 	"bytes"
 	"context"
-	"crypto/md5"
-	"encoding/base64"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,6 +10,7 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
 )
 
 const (
@@ -34,8 +33,11 @@ func (s *S3) Upload(ctx context.Context, name string, data io.Reader) error {
 	if len(part) < partBytes {
 		return s.Put(ctx, name, part)
 	}
-	u := multipartUpload{client: s.client, bucket: s.bucket, key: s.key(name)}
-	if err := u.begin(ctx, minio.PutObjectOptions{ServerSideEncryption: s.encryption}); err != nil {
+	u := multipartUpload{client: s.client, bucket: s.bucket, key: s.key(name), encryption: s.encryption}
+	if err := s.checksums.prepare(ctx, &u, part); err != nil {
+		return err
+	}
+	if err := u.begin(ctx); err != nil {
 		return err
 	}
 	for err == nil && len(part) > 0 {
@@ -44,7 +46,7 @@ func (s *S3) Upload(ctx context.Context, name string, data io.Reader) error {
 		}
 	}
 	if err == nil {
-		err = u.complete(ctx)
+		err = s.checksums.complete(ctx, &u)
 	}
 	if err != nil {
 		u.abort(ctx)
@@ -107,34 +109,49 @@ func (b *lentBody) revoke() {
 type multipartUpload struct {
 	client          *regionalClient
 	bucket, key, id string
+	encryption      encrypt.ServerSide
+	crc             bool // the parts have a CRC-32C instead of an MD5 digest
 	parts           []minio.CompletePart
 }
 
 // begin sets the encryption of all parts. S3 refuses those headers in the later requests.
-func (u *multipartUpload) begin(ctx context.Context, o minio.PutObjectOptions) error {
+func (u *multipartUpload) begin(ctx context.Context) error {
+	o := minio.PutObjectOptions{ServerSideEncryption: u.encryption}
+	if u.crc {
+		o.UserMetadata = map[string]string{"X-Amz-Checksum-Algorithm": minio.ChecksumCRC32C.String()} // sent as a header of this name
+	}
 	return u.client.do(func(c *minio.Core) (err error) {
 		u.id, err = c.NewMultipartUpload(ctx, u.bucket, u.key, o)
 		return err
 	})
 }
 
-// add sends the next part. The server checks it against its MD5 digest.
+// add sends the next part. The server checks it against its checksum.
 func (u *multipartUpload) add(ctx context.Context, data []byte) error {
 	if len(u.parts) == maxParts {
 		return fmt.Errorf("the object exceeds the limit of %d MiB; split it", maxParts*(partBytes>>20))
 	}
-	digest := md5.Sum(data)
+	return u.send(ctx, data, checksumOf(data, u.crc))
+}
+
+func (u *multipartUpload) send(ctx context.Context, data []byte, checksum string) error {
+	done := minio.CompletePart{PartNumber: len(u.parts) + 1}
 	o := minio.PutObjectPartOptions{
-		Md5Base64: base64.StdEncoding.EncodeToString(digest[:]), DisableContentSha256: true,
+		DisableContentSha256: true,
 		// Without a type, SeaweedFS compresses a part that begins with text, and decompresses all of it for each range read.
 		CustomHeader: http.Header{"Content-Type": {"application/octet-stream"}},
+	}
+	if u.crc { // SeaweedFS ignores it in a header
+		o.Trailer, done.ChecksumCRC32C = http.Header{minio.ChecksumCRC32C.KeyCapitalized(): {checksum}}, checksum
+	} else {
+		o.Md5Base64 = checksum
 	}
 	return u.client.do(func(c *minio.Core) error {
 		body := lend(data)
 		defer body.revoke()
-		part, err := c.PutObjectPart(ctx, u.bucket, u.key, u.id, len(u.parts)+1, body, int64(len(data)), o)
-		if err == nil {
-			u.parts = append(u.parts, minio.CompletePart{PartNumber: part.PartNumber, ETag: part.ETag})
+		part, err := c.PutObjectPart(ctx, u.bucket, u.key, u.id, done.PartNumber, body, int64(len(data)), o)
+		if done.ETag = part.ETag; err == nil {
+			u.parts = append(u.parts, done)
 		}
 		return err
 	})

@@ -27,6 +27,8 @@ type s3Server struct {
 	step func()
 	// intercept may respond instead of the store, and then returns true.
 	intercept func(http.ResponseWriter, *http.Request) bool
+	// trailer returns the content of a body that has a trailer, and whether it is accepted. Without it, none is.
+	trailer func(body []byte) ([]byte, bool)
 
 	mu      sync.Mutex
 	objects map[string][]byte
@@ -65,7 +67,11 @@ func (s *s3Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	digest := md5.Sum(body)
-	if r.Method == http.MethodPut && r.Header.Get("Content-MD5") != base64.StdEncoding.EncodeToString(digest[:]) {
+	valid := r.Method != http.MethodPut || r.Header.Get("Content-MD5") == base64.StdEncoding.EncodeToString(digest[:])
+	if r.Header.Get("X-Amz-Trailer") != "" && s.trailer != nil {
+		body, valid = s.trailer(body)
+	}
+	if !valid {
 		refuse(w, http.StatusBadRequest, "BadDigest", "")
 		return
 	}
