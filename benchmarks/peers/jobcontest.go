@@ -109,9 +109,7 @@ func diskOf(s sample) float64      { return s.disk }
 // cpuToKafka formats the CPU time of a side relative to Kafka's.
 func (r jobResult) cpuToKafka(rounds result, side int) string {
 	if r.kafka >= 0 && side != r.kafka {
-		if cpu, ok := rounds.interval(ratio{side, r.kafka}, processorOf); ok {
-			return cpu.String()
-		}
+		return rounds.cpuCell(ratio{side, r.kafka})
 	}
 	return "-"
 }

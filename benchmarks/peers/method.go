@@ -128,6 +128,14 @@ func (r result) settled(ratios []ratio) bool {
 	return true
 }
 
+// cpuCell formats the ratio of two entrants' CPU times per record.
+func (r result) cpuCell(q ratio) string {
+	if cpu, ok := r.interval(q, processorOf); ok {
+		return cpu.String()
+	}
+	return "-"
+}
+
 // ratioCell formats the ratio of two entrants' rates.
 func (r result) ratioCell(q ratio) string {
 	i, ok := r.interval(q, rateOf)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -33,6 +34,11 @@ func (t table) ratios() (all []ratio) {
 	return all
 }
 
+// cpuRatios compares the Kafka listener with Kafka, if both run.
+func (t table) cpuRatios() []ratio {
+	return slices.DeleteFunc(t.ratios(), func(r ratio) bool { return r.of == 0 || r.to == 0 })
+}
+
 func (t table) head() {
 	fmt.Print("| Workload |")
 	for _, p := range t.peers {
@@ -42,8 +48,9 @@ func (t table) head() {
 	for _, r := range ratios {
 		fmt.Printf(" %s / %s |", t.peers[r.of].name(), t.peers[r.to].name())
 	}
-	fmt.Println(" p50 / p99, µs | CPU time per record, µs | Rounds |")
-	fmt.Println("|---" + strings.Repeat("|---", len(t.peers)+len(ratios)+3) + "|")
+	cpuRatios := len(t.cpuRatios())
+	fmt.Println(" p50 / p99, µs | CPU time per record, µs |" + strings.Repeat(" CPU ratio to Kafka |", cpuRatios) + " Rounds |")
+	fmt.Println("|---" + strings.Repeat("|---", len(t.peers)+len(ratios)+cpuRatios+3) + "|")
 }
 
 // row prints the samples of each peer; one without any did not take part.
@@ -61,7 +68,11 @@ func (t table) row(w workload, res result) {
 		latencies = append(latencies, quantile(of, .5)+" / "+quantile(of, .99))
 		processor = append(processor, median(of, processorOf, ""))
 	}
-	cells = append(cells, strings.Join(latencies, "; "), strings.Join(processor, "; "), strconv.Itoa(res.rounds))
+	cells = append(cells, strings.Join(latencies, "; "), strings.Join(processor, "; "))
+	for _, r := range t.cpuRatios() {
+		cells = append(cells, res.cpuCell(r))
+	}
+	cells = append(cells, strconv.Itoa(res.rounds))
 	fmt.Println("| " + strings.Join(cells, " | ") + " |")
 }
 

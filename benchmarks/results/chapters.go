@@ -28,9 +28,9 @@ func chaptersOf(chosen []section) (all []chapter, _ error) {
 	isChosen := func(name string) bool {
 		return slices.ContainsFunc(chosen, func(s section) bool { return s.name == name })
 	}
-	for id := range labels {
-		if name, _, _ := strings.Cut(id, "/"); isChosen(name) {
-			return nil, fmt.Errorf("the README's table has figures of section %s; measure all sections", name)
+	for _, s := range sections {
+		if s.feedsHeadline() && !isChosen(s.name) && slices.ContainsFunc(chosen, section.feedsHeadline) {
+			return nil, fmt.Errorf("the README's table also shows section %s; add it to -only", s.name)
 		}
 	}
 	source, err := templateFiles.ReadFile("page.tmpl")
@@ -55,9 +55,9 @@ func chaptersOf(chosen []section) (all []chapter, _ error) {
 	return all, nil
 }
 
-// updateChapters writes the chosen sections of a run into the existing page. Each names its commit and host.
+// updateChapters writes the chosen sections of a run into the existing page, and into the README if it shows them. Each names its commit and host.
 func (r *run) updateChapters(chosen []section, chapters []chapter) error {
-	p := page{Out: map[string]output{}}
+	p := page{Origin: r.origin, Out: map[string]output{}, chart: filepath.Join(r.dir, chartFile)}
 	for _, s := range chosen {
 		out, err := readOutput(r.dir, s.name)
 		if err != nil {
@@ -66,7 +66,7 @@ func (r *run) updateChapters(chosen []section, chapters []chapter) error {
 		out.origin = r.Commit + " on " + r.Machine
 		p.Out[s.name] = out
 	}
-	file := filepath.Join(r.root, "benchmarks", "RESULTS.md")
+	file := filepath.Join(r.root, pageFile)
 	content, err := os.ReadFile(file)
 	if err != nil {
 		return err
@@ -93,5 +93,12 @@ func (r *run) updateChapters(chosen []section, chapters []chapter) error {
 		title, _, _ := strings.Cut(old[1], "\n")
 		return fmt.Errorf("page.tmpl has no chapter %q; rename or delete it in %s", title, file)
 	}
-	return os.WriteFile(file, []byte(strings.Join(updated, chapterStart)), 0o644)
+	files := map[string][]byte{}
+	if slices.ContainsFunc(chosen, section.feedsHeadline) {
+		if files, err = p.summary(r.root); err != nil {
+			return err
+		}
+	}
+	files[pageFile] = []byte(strings.Join(updated, chapterStart))
+	return writeFiles(r.root, files)
 }

@@ -34,6 +34,24 @@ func TestUpdateChangesOnlyItsChapter(t *testing.T) {
 	wantError(t, r.updateChapters(chosen, chapters), `no chapter "Renamed"`)
 }
 
+func TestUpdateOfAllComparisonsWritesTheReadme(t *testing.T) {
+	dir, root := measured(t, origin{Commit: "abc"}, nil)
+	check(t, publish(dir, root))
+	chosen, err := selectSections("replicated,failover,stateless,stateful,workloads")
+	check(t, err)
+	chapters, err := chaptersOf(chosen)
+	check(t, err)
+	r := run{origin: origin{Commit: "def", Machine: "another host"}, root: root}
+	r.dir, _ = measured(t, r.origin, map[string]string{"stateless/keyed": "0.75"})
+	check(t, r.updateChapters(chosen, chapters))
+	if readme := read(t, root, "README.md"); !strings.Contains(readme, "| 0.75 | 0.30 |") || !strings.Contains(readme, "another host") {
+		t.Errorf("the README is:\n%s", readme)
+	}
+	if page := read(t, root, pageFile); strings.Count(page, "commit def on another host") != len(chosen) {
+		t.Errorf("the page is:\n%s", page)
+	}
+}
+
 func TestUpdateRefusesSectionsThatItCannotPublish(t *testing.T) {
 	for names, want := range map[string]string{"workloads": "README", "plugins,languages": "section hostile"} {
 		chosen, err := selectSections(names)

@@ -16,12 +16,12 @@ const (
 	kafkaName    = "Kafka "
 )
 
-// comparison is the throughput of Wasmill's Kafka listener relative to Apache Kafka's, on one job or workload.
+// comparison is the throughput and the CPU time of Wasmill's Kafka listener relative to Apache Kafka's, on one job or workload.
 type comparison struct {
-	id           string // SECTION/NAME
-	Label, Ratio string
-	median       float64
-	featured     bool
+	id                string // SECTION/NAME
+	Label, Ratio, CPU string
+	median            float64
+	featured          bool
 }
 
 // labels describe the comparisons for the README, which always shows the featured ones.
@@ -31,7 +31,9 @@ var labels = map[string]struct {
 }{
 	"stateless/pipeline":           {"Filter, redact and route JSON, against Kafka Streams", true},
 	"stateless/pipeline-varied":    {"Filter, redact and route JSON of varied shapes, against Kafka Streams", false},
-	"stateless/pipeline-avro":      {"Filter, redact and route Avro, against Kafka Streams", false},
+	"stateless/pipeline-avro":      {"Filter, redact and route Avro, against Kafka Streams", true},
+	"stateless/pipeline-protobuf":  {"Filter, redact and route Protobuf, against Kafka Streams", false},
+	"stateless/keyed-synced":       {"Write and read keyed records on 100 partitions; both brokers sync", true},
 	"stateless/keyed":              {"Write and read keyed records on 100 partitions", true},
 	"replicated/pipeline":          {"Filter, redact and route JSON with three replicas, against Kafka Streams", true},
 	"replicated/keyed":             {"Write and read keyed records on 100 partitions with three replicas", true},
@@ -48,6 +50,16 @@ var labels = map[string]struct {
 	"workloads/single-fsync-16":    {"Write one record per request on 16 connections; both brokers sync", false},
 	"workloads/fetch-4":            {"Fetch 1 MiB on 4 connections", true},
 	"workloads/consume-1k":         {"Consume 1 KiB records through franz-go", false},
+}
+
+// feedsHeadline reports whether the README's table has figures of the section.
+func (s section) feedsHeadline() bool {
+	for id := range labels {
+		if strings.HasPrefix(id, s.name+"/") {
+			return true
+		}
+	}
+	return false
 }
 
 // headline returns the featured comparisons and the worst of all, from the best to the worst.
@@ -68,7 +80,7 @@ func headline(outputs map[string]output) ([]comparison, error) {
 	}
 	// A change of a table's format must not hide a row, which could be the worst.
 	for id := range labels {
-		if !slices.ContainsFunc(all, func(c comparison) bool { return c.id == id }) {
+		if !slices.ContainsFunc(all, func(c comparison) bool { return c.id == id && c.CPU != "" }) {
 			return nil, fmt.Errorf("no ratio of the Kafka listener to Kafka for %s", id)
 		}
 	}
@@ -79,13 +91,15 @@ func headline(outputs map[string]output) ([]comparison, error) {
 
 // comparisons reads the table of a job, which has a row per system, or that of the workloads, which has a column.
 func comparisons(section string, t table) (all []comparison) {
-	add := func(description, ratio string, cold bool) {
+	add := func(description, ratio string, row map[string]string, cold bool) {
 		name, _, _ := strings.Cut(strings.TrimPrefix(description, "`"), "`")
 		id := section + "/" + name
 		if cold {
 			ratio += " ‡"
 		}
-		all = append(all, comparison{id: id, Label: cmp.Or(labels[id].text, "`"+id+"`"), Ratio: ratio, featured: labels[id].featured})
+		all = append(all, comparison{
+			id: id, Label: cmp.Or(labels[id].text, "`"+id+"`"), Ratio: ratio, CPU: row["CPU ratio to Kafka"], featured: labels[id].featured,
+		})
 	}
 	compared := func(system string) bool {
 		return strings.HasPrefix(system, listenerName) || strings.HasPrefix(system, kafkaName)
@@ -96,7 +110,7 @@ func comparisons(section string, t table) (all []comparison) {
 	})
 	for _, row := range rows {
 		if strings.HasPrefix(row["System"], listenerName) {
-			add(t.caption, row["Ratio to Kafka"], coldJob)
+			add(t.caption, row["Ratio to Kafka"], row, coldJob)
 		}
 		ratio, cold := "", false
 		for title, cell := range row {
@@ -106,7 +120,7 @@ func comparisons(section string, t table) (all []comparison) {
 			cold = cold || compared(title) && strings.Contains(cell, "‡")
 		}
 		if ratio != "" {
-			add(row["Workload"], ratio, cold)
+			add(row["Workload"], ratio, row, cold)
 		}
 	}
 	return all

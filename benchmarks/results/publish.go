@@ -24,6 +24,8 @@ const (
 	endMarker   = "<!-- to here -->\n"
 )
 
+const pageFile = "benchmarks/RESULTS.md"
+
 // page is the data of the templates.
 type page struct {
 	Origin   origin
@@ -61,8 +63,7 @@ func readPage(dir string, updates []string) (p page, err error) {
 			return p, fmt.Errorf("section %s is not measured: %w", s.name, err)
 		}
 	}
-	p.Headline, err = headline(p.Out)
-	return p, err
+	return p, nil
 }
 
 // update replaces the sections that another work directory has.
@@ -97,35 +98,53 @@ func publish(dir, root string, updates ...string) error {
 	if err != nil {
 		return err
 	}
-	chart, err := os.ReadFile(p.chart)
+	files, err := p.summary(root)
 	if err != nil {
 		return err
 	}
-	var results, summary bytes.Buffer
-	err = errors.Join(templates.ExecuteTemplate(&results, "page.tmpl", p), templates.ExecuteTemplate(&summary, "readme.tmpl", p))
-	if err != nil {
+	var results bytes.Buffer
+	if err := templates.ExecuteTemplate(&results, "page.tmpl", p); err != nil {
 		return err
+	}
+	if files[pageFile] = results.Bytes(); p.Origin.Trial {
+		root = dir
+	}
+	return writeFiles(root, files)
+}
+
+// summary returns the README and its chart, by their paths in the tree.
+func (p page) summary(root string) (_ map[string][]byte, err error) {
+	if p.Headline, err = headline(p.Out); err != nil {
+		return nil, err
+	}
+	chart, err := os.ReadFile(p.chart)
+	if err != nil {
+		return nil, err
+	}
+	var summary bytes.Buffer
+	if err := templates.ExecuteTemplate(&summary, "readme.tmpl", p); err != nil {
+		return nil, err
 	}
 	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	before, rest, _ := bytes.Cut(readme, []byte(beginMarker))
 	_, after, ok := bytes.Cut(rest, []byte(endMarker))
 	if !ok {
-		return fmt.Errorf("README.md lacks the line %q or %q", beginMarker, endMarker)
+		return nil, fmt.Errorf("README.md lacks the line %q or %q", beginMarker, endMarker)
 	}
-	if p.Origin.Trial {
-		root = dir
-	}
+	return map[string][]byte{
+		"README.md":               fmt.Appendf(nil, "%s%s%s%s%s", before, beginMarker, summary.Bytes(), endMarker, after),
+		"benchmarks/" + chartFile: chart,
+	}, nil
+}
+
+func writeFiles(root string, files map[string][]byte) error {
 	if err := os.MkdirAll(filepath.Join(root, "benchmarks"), 0o755); err != nil {
 		return err
 	}
-	for name, content := range map[string][]byte{
-		"README.md":               fmt.Appendf(nil, "%s%s%s%s%s", before, beginMarker, summary.Bytes(), endMarker, after),
-		"benchmarks/RESULTS.md":   results.Bytes(),
-		"benchmarks/" + chartFile: chart,
-	} {
+	for name, content := range files {
 		if err := os.WriteFile(filepath.Join(root, name), content, 0o644); err != nil {
 			return err
 		}

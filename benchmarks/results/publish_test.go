@@ -21,7 +21,7 @@ func measured(t *testing.T, o origin, ratios map[string]string) (dir, root strin
 	root = t.TempDir()
 	dir = runOf(t, root, &o).dir
 	texts := map[string]string{
-		"workloads": "| Workload | Kafka 4 | Wasmill / Kafka 4 | Wasmill (Kafka protocol) / Kafka 4 |\n|---|---|---|---|\n",
+		"workloads": "| Workload | Kafka 4 | Wasmill / Kafka 4 | Wasmill (Kafka protocol) / Kafka 4 | CPU ratio to Kafka |\n|---|---|---|---|---|\n",
 		"languages": "BenchmarkTotal/javascript-2 \t 5\t 9 ns/op\t 3000 cpu-ns/record\t 700 fuel/record\n" +
 			"BenchmarkTotal/javascript-2 \t 5\t 9 ns/op\t 5000 cpu-ns/record\t 700 fuel/record\n" +
 			strings.Repeat("BenchmarkTotal/node-2 \t 5\t 9 ns/op\t 1000 cpu-ns/record\n", 2),
@@ -33,11 +33,11 @@ func measured(t *testing.T, o origin, ratios map[string]string) (dir, root strin
 		ratio, cold := strings.CutSuffix(cmp.Or(ratios[id], "2.00 (1.90–2.10)"), " cold")
 		kafka := map[bool]string{false: "9 k", true: "9 k ‡"}[cold]
 		if section == "workloads" {
-			texts[section] += fmt.Sprintf("| `%s`: what | %s | 0.01 | %s |\n", name, kafka, ratio)
+			texts[section] += fmt.Sprintf("| `%s`: what | %s | 0.01 | %s | 0.30 |\n", name, kafka, ratio)
 			continue
 		}
-		texts[section] += fmt.Sprintf("`%s`: what.\n\n| System | Records per second | Ratio to Kafka |\n|---|---|---|\n"+
-			"| Wasmill, fsync | 9 k ‡ | 0.01 |\n| Wasmill (Kafka protocol), fsync | 9 k | %s |\n| Kafka 4, no fsync | %s | - |\n\n",
+		texts[section] += fmt.Sprintf("`%s`: what.\n\n| System | Records per second | Ratio to Kafka | CPU ratio to Kafka |\n|---|---|---|---|\n"+
+			"| Wasmill, fsync | 9 k ‡ | 0.01 | 0.02 |\n| Wasmill (Kafka protocol), fsync | 9 k | %s | 0.30 |\n| Kafka 4, no fsync | %s | - | - |\n\n",
 			name, ratio, kafka)
 	}
 	for _, s := range sections {
@@ -91,12 +91,12 @@ func TestUpdatedSectionsNameTheirCommit(t *testing.T) {
 }
 
 func TestHeadlineEndsWithTheWorstRow(t *testing.T) {
-	for _, worst := range []string{"stateless/pipeline-avro", "workloads/consume-1k", "replicated/keyed"} {
+	for _, worst := range []string{"stateless/pipeline-varied", "workloads/consume-1k", "replicated/keyed"} {
 		dir, root := measured(t, origin{}, map[string]string{worst: "0.50 (0.40–0.60) † cold", "stateful/lookup": "0.90"})
 		check(t, publish(dir, root))
 		readme := read(t, root, "README.md")
-		last := "| " + labels[worst].text + " | 0.50 (0.40–0.60) † ‡ |\n\n"
-		if !strings.Contains(readme, "| 2.00 (1.90–2.10) |\n"+last) || strings.Contains(readme, "0.90") || strings.Contains(readme, "old") ||
+		last := "| " + labels[worst].text + " | 0.50 (0.40–0.60) † ‡ | 0.30 |\n\n"
+		if !strings.Contains(readme, "| 2.00 (1.90–2.10) | 0.30 |\n"+last) || strings.Contains(readme, "0.90") || strings.Contains(readme, "old") ||
 			!strings.HasPrefix(readme, "top\n"+beginMarker) || !strings.HasSuffix(readme, endMarker+"end\n") {
 			t.Errorf("with %s as the worst row:\n%s", worst, readme)
 		}
