@@ -153,14 +153,18 @@ func schemaRefusal(topic string, index int, err error) error {
 
 // schemaGate checks the records that leave one run against the requirements of their destinations.
 type schemaGate struct {
-	ctx      context.Context
-	pipeline *Pipeline
-	image    *metadata.Image
-	next     func(*pipeline.Leaving) error // the run's own Leave
-	leave    func(*pipeline.Leaving) error // g.check, allocated once
-	topic    string                        // of the last record
-	required serde.Requirement             // by topic
-	session  *serde.Session                // nil until a record needs it
+	ctx         context.Context
+	pipeline    *Pipeline
+	image       *metadata.Image
+	next        func(*pipeline.Leaving) error // the run's own Leave
+	leave       func(*pipeline.Leaving) error // g.check, allocated once
+	own, routed requiringTopic                // the pipeline's output, and the last destination of a routed record
+	session     *serde.Session                // nil until a record needs it
+}
+
+type requiringTopic struct {
+	name     string
+	required serde.Requirement
 }
 
 var schemaGates = sync.Pool{New: func() any {
@@ -211,25 +215,29 @@ func (g *schemaGate) close() {
 }
 
 func (g *schemaGate) check(l *pipeline.Leaving) error {
-	if topic := cmp.Or(l.Topic, g.pipeline.output); topic != g.topic {
-		g.topic, g.required = topic, requirement(g.image, topic)
+	topic := &g.own
+	if l.Topic != "" {
+		topic = &g.routed
 	}
-	if g.required == (serde.Requirement{}) {
+	if name := cmp.Or(l.Topic, g.pipeline.output); name != topic.name {
+		*topic = requiringTopic{name, requirement(g.image, name)}
+	}
+	if topic.required == (serde.Requirement{}) {
 		return g.next(l)
 	}
-	if g.required.Key == schema.ClosedSubject { // it is not the record's fault, so on_error must not discard the record
-		return &pipeline.AbortError{Err: closedError(g.topic)}
+	if topic.required.Key == schema.ClosedSubject { // it is not the record's fault, so on_error must not discard the record
+		return &pipeline.AbortError{Err: closedError(topic.name)}
 	}
 	if g.session == nil {
 		g.session = g.pipeline.loader.schemas.Begin(g.ctx)
 	}
-	err := g.session.Check(l.Record, g.required)
+	err := g.session.Check(l.Record, topic.required)
 	switch {
 	case err == nil:
 		return g.next(l)
 	case l.DeadLetter && !errors.As(err, new(*pipeline.AbortError)): // a derivation would drop the record
 		return &pipeline.AbortError{Err: errcode.New(errcode.InvalidPipeline,
-			"dead-letter topic %q requires a schema that a record lacks; choose a topic that requires none", g.topic)}
+			"dead-letter topic %q requires a schema that a record lacks; choose a topic that requires none", topic.name)}
 	}
-	return fmt.Errorf("topic %q requires a schema: %w", g.topic, err)
+	return fmt.Errorf("topic %q requires a schema: %w", topic.name, err)
 }

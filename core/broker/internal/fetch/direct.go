@@ -191,7 +191,7 @@ func (d *directRead) readPartition(ctx context.Context, i, room int, counted *Fe
 		case d.pass.bytes > 0 && len(f.Batches) > room:
 			d.pass.final = true
 		case f.Next > c.at:
-			c.err = d.take(ctx, c.source(), f, out)
+			c.err = d.take(ctx, c, f, out)
 			d.pass.final = d.pass.final || f.Next < f.HighWatermark
 		}
 	}
@@ -246,13 +246,15 @@ func confirm(ctx context.Context, p *partition.Partition) error {
 }
 
 // take puts the batches with records into a slice, and determines whether it ends with a gap.
-func (d *directRead) take(ctx context.Context, source Source, f partition.Fetched, out *Slice) error {
+func (d *directRead) take(ctx context.Context, c *cursor, f partition.Fetched, out *Slice) error {
 	var last record.Batch
-	kept, read := 0, 0
+	source, kept, read := c.source(), 0, 0
+	epoch, knowsEpoch := int32(0), false // at the last offset that was read
 	for b, err := range record.All(f.Batches) {
 		if err != nil {
 			return fmt.Errorf("fetch %s: %w", source.Name(), err)
 		}
+		epoch, knowsEpoch = b.LeaderEpoch(), c.through == nil && b.NextOffset() == f.Next
 		if b.Count() > 0 && !b.IsControl() {
 			if last = f.Batches[kept : kept+len(b)]; kept != read {
 				copy(last, b)
@@ -268,12 +270,12 @@ func (d *directRead) take(ctx context.Context, source Source, f partition.Fetche
 	if end <= out.Next {
 		kept = 0
 	}
-	if end < f.Next {
-		if out.GapEpoch, err = source.EpochAt(f.Next - 1); err != nil {
+	if end < f.Next && !knowsEpoch {
+		if epoch, err = source.EpochAt(f.Next - 1); err != nil {
 			return err
 		}
 	}
-	out.Batches, out.Next, out.Gap = f.Batches[:kept], f.Next, end < f.Next
+	out.Batches, out.Next, out.Gap, out.GapEpoch = f.Batches[:kept], f.Next, end < f.Next, epoch
 	return nil
 }
 

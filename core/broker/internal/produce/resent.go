@@ -29,10 +29,12 @@ import (
 
 // digest identifies the records of the batch, whatever its epoch and sequences.
 func (u *sequencedUnit) digest() uint64 {
-	batch := u.batches[0].Data
-	d := xxhash.NewWithSeed(uint64(batch.BaseTimestamp()))
-	_, _ = d.Write(batch.Payload()) // it cannot fail
-	return d.Sum64()
+	if batch := u.batches[0].Data; u.digested == 0 {
+		d := xxhash.NewWithSeed(uint64(batch.BaseTimestamp()))
+		_, _ = d.Write(batch.Payload()) // it cannot fail
+		u.digested = d.Sum64()
+	}
+	return u.digested
 }
 
 // mayRenumber reports whether the batch's producer may send it again in another epoch. The new epoch of a transactional

@@ -42,7 +42,8 @@ type sequencedUnit struct {
 	batches   []transform.Batch // one
 	last      bool              // of its part, so that the part's decoded records can be given back
 
-	resumes *partition.Position // of the batch in an earlier epoch, if it was routed in part there
+	resumes  *partition.Position // of the batch in an earlier epoch, if it was routed in part there
+	digested uint64              // the result of digest; 0 until it is needed
 }
 
 // sequencedAttempt is what a version of the pipeline made of a batch.

@@ -162,3 +162,21 @@ func TestListOffsetsNamesOnlyVisibleRecords(t *testing.T) {
 	write(700, "d", "k")
 	expect(map[int64][2]int64{501: {next - 1, 700}, -3: {next - 1, 700}})
 }
+
+func TestAGapMarkerHasTheLeaderEpochOfTheLog(t *testing.T) {
+	for source, fill := range gapSources {
+		t.Run(source, func(t *testing.T) {
+			f := start(t)
+			name, end := fill(f)
+			var epochs []int32
+			var last record.Batch
+			for b, err := range record.All(f.fetch(fetchRequest(name, 0))[0].RecordBatches) {
+				must(t, err)
+				epochs, last = append(epochs, b.LeaderEpoch()), b
+			}
+			if len(epochs) != 2 || epochs[0] <= 0 || epochs[1] != epochs[0] || last.NextOffset() != end {
+				t.Errorf("the batches have the leader epochs %v", epochs)
+			}
+		})
+	}
+}
