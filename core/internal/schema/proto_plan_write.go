@@ -10,11 +10,13 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 )
 
 // plannedWriter converts JSON to a message without reflection. Its methods return false for invalid JSON, and for
 // groups, required fields, maps without string keys and NaNs. protoEditor then finds the result or the error.
 type plannedWriter struct {
+	meter  *workmem.Meter
 	out    []byte
 	fields []jsondoc.Value // a stack of the members of nested objects, by the indexes of their fields
 }
@@ -36,13 +38,13 @@ func (k *keptFields) bytesOf(f *protoStep) []byte {
 	return k.payload[place.From:place.To]
 }
 
-// write appends w.made as a message, without its indexes.
+// write appends w.made as a message, without its indexes. See plannedWriter for ok.
 func (plan *protoPlan) write(w *Scratch, dst []byte, kept *keptFields) (_ []byte, ok bool) {
-	used, most := w.Meter.Used(), len(kept.payload)+len(w.made.Text)+mapEntryBytes*len(w.made.Nodes)
+	used, most := w.Meter.Used(), len(kept.payload)+len(w.made.Text)+binary.MaxVarintLen64*len(w.made.Nodes)
 	if len(w.made.Text) > maxPlannedBytes || w.Meter.Charge(growth*most) != nil {
 		return nil, false
 	}
-	writer := plannedWriter{out: dst, fields: w.fields[:0]}
+	writer := plannedWriter{meter: w.Meter, out: dst, fields: w.fields[:0]}
 	ok = writer.object(plan, w.made.Root(), kept, 0) && len(writer.out)-len(dst) < maxPlannedBytes
 	if w.fields = writer.fields[:0]; !ok {
 		w.Meter.Rewind(used)
@@ -145,7 +147,7 @@ func (p *plannedWriter) entries(f *protoStep, v jsondoc.Value, depth int) bool {
 	all := make([]mapMember, 0, 8)
 	for member := range v.Children {
 		key, ok := member.Key()
-		if !ok {
+		if !ok || p.meter.Charge(growth*mapEntryBytes) != nil {
 			return false
 		}
 		all = append(all, mapMember{key, member})
