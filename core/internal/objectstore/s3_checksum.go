@@ -23,26 +23,28 @@ type checksumChoice struct {
 	tried, useCRC atomic.Bool
 }
 
-// prepare selects the checksum of an upload that has not begun. sample has at least probeBytes.
-func (c *checksumChoice) prepare(ctx context.Context, u *multipartUpload, sample []byte) error {
-	if u.crc = c.useCRC.Load(); c.tried.Swap(true) {
-		return nil
+// begin selects the checksum of an upload, and begins it. sample has at least probeBytes.
+func (c *checksumChoice) begin(ctx context.Context, u *multipartUpload, sample []byte) error {
+	tests := !c.tried.Swap(true)
+	if tests {
+		c.useCRC.Store(verifiesCRC(ctx, *u, sample[:probeBytes]))
 	}
-	probe := *u
-	probe.crc = true
-	if err := probe.begin(ctx); err != nil {
-		if status := statusOf(err); status == http.StatusBadRequest || status == http.StatusNotImplemented {
-			return nil
-		}
-		c.tried.Store(false) // the store is unavailable, or refuses access
-		return err
+	u.crc = c.useCRC.Load()
+	err := u.begin(ctx)
+	if err != nil && tests { // the store is unavailable or refuses access, so the test means nothing
+		c.tried.Store(false)
 	}
-	defer probe.abort(ctx)
-	sample = sample[:probeBytes]
-	wrong, right := checksumOf(sample[1:], true), checksumOf(sample, true)
-	u.crc = statusOf(probe.send(ctx, sample, wrong)) == http.StatusBadRequest && probe.send(ctx, sample, right) == nil
-	c.useCRC.Store(u.crc)
-	return nil
+	return err
+}
+
+// verifiesCRC begins an upload, and aborts it.
+func verifiesCRC(ctx context.Context, u multipartUpload, part []byte) bool {
+	if u.crc = true; u.begin(ctx) != nil {
+		return false
+	}
+	defer u.abort(ctx)
+	wrong, right := checksumOf(part[1:], true), checksumOf(part, true)
+	return statusOf(u.send(ctx, part, wrong)) == http.StatusBadRequest && u.send(ctx, part, right) == nil
 }
 
 // complete ends an upload. The test does not cover that request, so later uploads use MD5 if the store refuses it.

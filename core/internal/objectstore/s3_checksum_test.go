@@ -25,28 +25,29 @@ func verifyTrailer(body []byte) (data []byte, valid bool) {
 func TestUploadsUseCRCOnlyIfTheStoreVerifiesIt(t *testing.T) {
 	for name, c := range map[string]struct {
 		trailer   func([]byte) ([]byte, bool)
-		refusal   int    // of the first request whose query has the parameter
-		parameter string // of a POST
+		refusals  int32 // of the first POST requests whose query has the parameter
+		parameter string
 		failures  int
 		crc       bool
 	}{
 		"verifies":           {trailer: verifyTrailer, crc: true},
 		"stores the framing": {trailer: func(body []byte) ([]byte, bool) { return body, true }},
 		"requires MD5":       {},
-		"lacks the option":   {trailer: verifyTrailer, refusal: http.StatusNotImplemented, parameter: "uploads"},
-		"has no bucket yet":  {trailer: verifyTrailer, refusal: http.StatusNotFound, parameter: "uploads", failures: 1, crc: true},
-		"cannot complete":    {trailer: verifyTrailer, refusal: http.StatusBadRequest, parameter: "uploadId", failures: 1},
+		"lacks the option":   {trailer: verifyTrailer, refusals: 1, parameter: "uploads"},
+		"refuses at first":   {trailer: verifyTrailer, refusals: 2, parameter: "uploads", failures: 1, crc: true},
+		"cannot complete":    {trailer: verifyTrailer, refusals: 1, parameter: "uploadId", failures: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var refused, crc atomic.Bool
+			var requests atomic.Int32
+			var crc atomic.Bool
 			server := &s3Server{trailer: c.trailer, intercept: func(w http.ResponseWriter, r *http.Request) bool {
 				if r.Method == http.MethodPut {
 					crc.Store(r.Header.Get("Content-MD5") == "")
 				}
-				if r.Method != http.MethodPost || !r.URL.Query().Has(c.parameter) || refused.Swap(true) {
+				if r.Method != http.MethodPost || !r.URL.Query().Has(c.parameter) || requests.Add(1) > c.refusals {
 					return false
 				}
-				refuse(w, c.refusal, "Refused", "")
+				refuse(w, http.StatusBadRequest, "Refused", "")
 				return true
 			}}
 			s, data := subject{&Store{Backend: server.start(t, "us-east-1"), Timeout: timeout}, server.openUploads}, content(partBytes+1)

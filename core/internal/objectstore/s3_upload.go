@@ -34,10 +34,7 @@ func (s *S3) Upload(ctx context.Context, name string, data io.Reader) error {
 		return s.Put(ctx, name, part)
 	}
 	u := multipartUpload{client: s.client, bucket: s.bucket, key: s.key(name), encryption: s.encryption}
-	if err := s.checksums.prepare(ctx, &u, part); err != nil {
-		return err
-	}
-	if err := u.begin(ctx); err != nil {
+	if err := s.checksums.begin(ctx, &u, part); err != nil {
 		return err
 	}
 	for err == nil && len(part) > 0 {
