@@ -125,12 +125,12 @@ func members(all map[string]json.RawMessage, names []string, changed map[string]
 }
 
 // compareEdit requires that a Selection shows the chosen members of a valid value, and encodes a random edit of them as the
-// Schema does. The Index of a spliced value must equal a new one. It reports whether a change was spliced.
-func (r *sampler) compareEdit(t *testing.T, s *Schema, selection *Selection, value []byte, chosen []string) (spliced bool) {
+// reference does. The Index of a spliced value must equal a new one. It reports whether a change was spliced.
+func (r *sampler) compareEdit(t *testing.T, s, reference *Schema, selection *Selection, value []byte, chosen []string) (spliced bool) {
 	t.Helper()
 	var w Scratch
 	var all map[string]json.RawMessage
-	whole, wholeErr := s.AppendJSON(nil, value)
+	whole, wholeErr := reference.AppendJSON(nil, value)
 	index := slices.Clone(s.Select(nil).Index(&w, value, nil)) // as an earlier stage with other fields leaves it
 	part, err := selection.AppendJSON(&w, nil, value, selection.Index(&w, value, index))
 	if err = errors.Join(err, wholeErr, json.Unmarshal(whole, &all)); err != nil || !bytes.Equal(part, members(all, chosen, nil)) {
@@ -141,7 +141,7 @@ func (r *sampler) compareEdit(t *testing.T, s *Schema, selection *Selection, val
 		changed[name] = r.edit(fmt.Appendf(nil, "%q:%s", name, all[name]))
 	}
 	made := members(all, chosen, changed)
-	want, wantErr := s.Encode(&w, nil, members(all, slices.Sorted(maps.Keys(all)), changed), value)
+	want, wantErr := reference.Encode(&w, nil, members(all, slices.Sorted(maps.Keys(all)), changed), value)
 	encoded, moved, err := selection.Encode(&w, nil, made, value, index)
 	if (err == nil) != (wantErr == nil) || err == nil && !bytes.Equal(encoded, want) {
 		t.Fatalf("%s: %s becomes %s:\n%q, %v; want\n%q, %v", s.Text, part, made, encoded, err, want, wantErr)
@@ -181,7 +181,7 @@ func TestAvroSelectionEqualsTheWholeConversion(t *testing.T) {
 				refused++
 				continue
 			}
-			if r.compareEdit(t, s, selection, value, chosen) {
+			if r.compareEdit(t, s, s, selection, value, chosen) {
 				spliced++
 			}
 		}

@@ -140,7 +140,7 @@ func TestProtobufSelectionEqualsTheWholeConversion(t *testing.T) {
 					t.Fatal(err)
 				}
 				shown := slices.DeleteFunc(slices.Clone(chosen), func(name string) bool { return fields[name] == nil })
-				if r.compareEdit(t, s, selection, value, shown) {
+				if r.compareEdit(t, s, library, selection, value, shown) {
 					spliced++
 				}
 			}
