@@ -4,9 +4,7 @@ import (
 	"context"
 	"crypto/md5"
 	"encoding/base64"
-	"encoding/binary"
 	"errors"
-	"hash/crc32"
 	"net/http"
 	"sync/atomic"
 
@@ -47,10 +45,11 @@ func verifiesCRC(ctx context.Context, u multipartUpload, part []byte) bool {
 	return statusOf(u.send(ctx, part, wrong)) == http.StatusBadRequest && u.send(ctx, part, right) == nil
 }
 
-// complete ends an upload. The test does not cover that request, so later uploads use MD5 if the store refuses it.
+// complete ends an upload. The test does not cover that request, so later uploads use MD5 if the store refuses it,
+// unless the store is only overloaded.
 func (c *checksumChoice) complete(ctx context.Context, u *multipartUpload) error {
 	err := u.complete(ctx)
-	if u.crc && statusOf(err) != 0 {
+	if status := statusOf(err); u.crc && status != 0 && status != http.StatusServiceUnavailable && status != http.StatusTooManyRequests {
 		c.useCRC.Store(false)
 	}
 	return err
@@ -62,12 +61,10 @@ func statusOf(err error) int {
 	return response.StatusCode
 }
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
 // checksumOf returns a CRC-32C or an MD5 digest in base64.
 func checksumOf(data []byte, crc bool) string {
 	if crc {
-		return base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, crc32.Checksum(data, castagnoli)))
+		return minio.ChecksumCRC32C.ChecksumBytes(data).Encoded()
 	}
 	digest := md5.Sum(data)
 	return base64.StdEncoding.EncodeToString(digest[:])

@@ -2,6 +2,7 @@ package objectstore
 
 import (
 	"bytes"
+	"cmp"
 	"net/http"
 	"strconv"
 	"sync/atomic"
@@ -27,6 +28,7 @@ func TestUploadsUseCRCOnlyIfTheStoreVerifiesIt(t *testing.T) {
 		trailer   func([]byte) ([]byte, bool)
 		refusals  int32 // of the first POST requests whose query has the parameter
 		parameter string
+		status    int // of those refusals; 400 by default
 		failures  int
 		crc       bool
 	}{
@@ -36,6 +38,7 @@ func TestUploadsUseCRCOnlyIfTheStoreVerifiesIt(t *testing.T) {
 		"lacks the option":   {trailer: verifyTrailer, refusals: 1, parameter: "uploads"},
 		"refuses at first":   {trailer: verifyTrailer, refusals: 2, parameter: "uploads", failures: 1, crc: true},
 		"cannot complete":    {trailer: verifyTrailer, refusals: 1, parameter: "uploadId", failures: 1},
+		"overloaded":         {trailer: verifyTrailer, refusals: int32(minio.MaxRetry), parameter: "uploadId", status: http.StatusServiceUnavailable, failures: 1, crc: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var requests atomic.Int32
@@ -47,7 +50,7 @@ func TestUploadsUseCRCOnlyIfTheStoreVerifiesIt(t *testing.T) {
 				if r.Method != http.MethodPost || !r.URL.Query().Has(c.parameter) || requests.Add(1) > c.refusals {
 					return false
 				}
-				refuse(w, http.StatusBadRequest, "Refused", "")
+				refuse(w, cmp.Or(c.status, http.StatusBadRequest), "Refused", "")
 				return true
 			}}
 			s, data := subject{&Store{Backend: server.start(t, "us-east-1"), Timeout: timeout}, server.openUploads}, content(partBytes+1)
