@@ -1,7 +1,7 @@
 //! Remembers the end of the latest closed fixed window. A closed window leaves no other trace, so a longer grace
 //! period would otherwise open it again.
 
-use crate::{keys, stamp};
+use crate::{digits, keys, stamp};
 use wasmill::state;
 
 /// No window has this key: theirs end with a number.
@@ -18,7 +18,7 @@ fn store(end: i64) {
 }
 
 fn integer(text: &[u8]) -> Option<i64> {
-    std::str::from_utf8(text).ok()?.parse().ok()
+    digits::whole(text).map(|n| n as i64).or_else(|| std::str::from_utf8(text).ok()?.parse().ok())
 }
 
 /// Splits a window's key, `GROUP@START/END`, into its parts.

@@ -2,39 +2,62 @@
 //! so, because they move them between sets. Other windows use `sets`.
 
 use crate::input::Input;
-use crate::keys;
 use crate::step::Step;
 use crate::wire::{Reader, Writer};
+use crate::{digits, keys};
 use sha2::{Digest, Sha256};
+use std::ops::Range;
 use wasmill::state;
 
-const ID_BYTES: usize = 4;
 const DIGEST_BYTES: usize = 32;
 const SWEEP: u8 = b'x';
 
 /// The id of a column, and the plain form of a value or, unless that is shorter, its SHA-256.
 pub struct Member {
-    bytes: [u8; ID_BYTES + DIGEST_BYTES],
+    column: u32,
+    text: [u8; DIGEST_BYTES],
     length: usize,
 }
 
 impl Member {
-    pub fn new(column: u32, json: &[u8]) -> Self {
-        let (text, mut bytes) = (json::plain_value(json).0, [0; ID_BYTES + DIGEST_BYTES]);
-        let length = ID_BYTES + text.len().min(DIGEST_BYTES);
-        bytes[..ID_BYTES].copy_from_slice(&column.to_be_bytes());
-        if text.len() < DIGEST_BYTES {
-            bytes[ID_BYTES..length].copy_from_slice(&text);
-        } else {
-            bytes[ID_BYTES..].copy_from_slice(&Sha256::digest(&text));
+    /// `set` must follow. A copy of a member that was just written would stall the processor.
+    #[inline(always)]
+    pub fn new(column: u32) -> Self {
+        Member { column, text: [0; DIGEST_BYTES], length: 0 }
+    }
+
+    /// Takes the JSON at a place of a value.
+    #[inline(always)]
+    pub fn set(&mut self, value: &[u8], place: Range<usize>) {
+        match value[place.start..].first_chunk::<16>() {
+            Some(block) if digits::whole(&value[place.clone()]).is_some() => {
+                self.length = place.len();
+                self.text[..block.len()].copy_from_slice(block);
+            }
+            _ => self.set_any(&value[place]),
         }
-        Member { bytes, length }
+    }
+
+    #[inline(never)]
+    fn set_any(&mut self, json: &[u8]) {
+        let text = json::plain_value(json).0;
+        self.length = text.len().min(DIGEST_BYTES);
+        if text.len() < DIGEST_BYTES {
+            self.text[..text.len()].copy_from_slice(&text);
+        } else {
+            self.text.copy_from_slice(&Sha256::digest(&text));
+        }
+    }
+
+    #[inline(always)]
+    pub fn append_text(&self, to: &mut Vec<u8>) {
+        json::append_start(&self.text, self.length, to);
     }
 
     /// The bytes after the column's id.
     #[inline(always)]
     pub fn text(&self) -> &[u8] {
-        &self.bytes[ID_BYTES..self.length]
+        &self.text[..self.length]
     }
 }
 
@@ -48,7 +71,8 @@ pub fn collect(scope: &mut Vec<u8>, input: &Input) {
     let length = scope.len();
     for (_, member) in &input.parts.distinct {
         scope.truncate(length);
-        scope.extend_from_slice(&member.bytes[..member.length]);
+        scope.extend_from_slice(&member.column.to_be_bytes());
+        member.append_text(scope);
         state::put(scope, b"");
     }
 }

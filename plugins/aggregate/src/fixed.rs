@@ -29,11 +29,13 @@ const TOO_MANY_TIES: &str =
 type Bounds = Option<(i64, i64)>;
 
 /// What open totals are stored with.
-#[derive(Clone, Copy, Default)]
+#[derive(Default)]
 struct Window {
     bounds: Bounds,
     /// See `stamp`.
     is_text: bool,
+    /// Of the distinct values. It is empty until a record needs it.
+    scope: Vec<u8>,
 }
 
 pub struct Fixed {
@@ -134,7 +136,10 @@ impl Fixed {
                 return Outcome::Rejected(CODE_TOO_MANY_TIES, TOO_MANY_TIES);
             }
             if entry.totals.has_sets() {
-                let scope = scope_of(&entry.key, &mut self.key);
+                let scope = &mut entry.extra.scope;
+                if scope.is_empty() {
+                    scope_of(&entry.key, scope);
+                }
                 entry.totals.add_distinct(scope, input);
                 if self.counts_at_once {
                     entry.totals.settle(scope);
@@ -197,7 +202,8 @@ impl Fixed {
             Some(origin) if !origin.other_by => origin.is_text,
             _ => matches!(spelling, Spelling::Quoted) && respelled_value(group).is_some(),
         };
-        entry.extra = Window { bounds, is_text };
+        (entry.extra.bounds, entry.extra.is_text) = (bounds, is_text);
+        entry.extra.scope.clear();
         Ok(index)
     }
 

@@ -44,8 +44,9 @@ pub struct Extractor {
     paths: Vec<Field>,
     /// For each path.
     uses: Vec<Use>,
-    /// For each path, where its last match ended.
-    ends: Vec<usize>,
+    /// For each path, where its last match ended, counting the bytes of all values so far. No value has to reset them.
+    ends: Vec<u64>,
+    read: u64,
     /// Of the whole value.
     whole: Vec<Use>,
     fields: Fields,
@@ -77,7 +78,7 @@ impl Extractor {
         };
         let (fields, parses) = (Fields::new(&paths), !paths.is_empty() || !layout.is_plain());
         let (layout, parts, ends) = (layout.clone(), Parts::default(), vec![0; paths.len()]);
-        Extractor { layout, paths, uses, ends, whole, fields, siblings, parses, windowed, parts }
+        Extractor { layout, paths, uses, ends, read: 0, whole, fields, siblings, parses, windowed, parts }
     }
 
     #[inline(always)]
@@ -99,15 +100,16 @@ impl Extractor {
             let why = "a field is in another array element than the group; split the array first";
             return Err((CODE_UNUSABLE, why.into()));
         }
-        self.ends.fill(0);
+        let before = self.read;
+        self.read += value.len() as u64;
         for found in all {
             if value[found.start] == b'n' {
                 continue; // null counts as missing
             }
-            if found.start < self.ends[found.path] {
+            if before + (found.start as u64) < self.ends[found.path] {
                 continue; // an element of the array that was found, because another path leads into it
             }
-            self.ends[found.path] = found.end;
+            self.ends[found.path] = before + found.end as u64;
             let path = &self.paths[found.path];
             self.parts.take(&self.layout, self.uses[found.path], Some(path), value, found.start..found.end)?;
         }
@@ -151,7 +153,8 @@ impl Parts {
             }
             (Use::Number(_), _) => return Err(unusable(path, "is not a number")),
             (Use::Distinct(i), _) => {
-                self.distinct.push((i, distinct::Member::new(layout.distinct[i].id, text)));
+                self.distinct.push((i, distinct::Member::new(layout.distinct[i].id)));
+                self.distinct.last_mut().expect("it was just added").1.set(value, place);
                 return Ok(());
             }
             (Use::Pick(_), _) if text.len() > MAX_PICKED / layout.picks.len() => {
@@ -167,6 +170,7 @@ impl Parts {
         Ok(())
     }
 
+    #[inline(always)]
     fn rank(&mut self, layout: &Layout, value: &[u8], at: i64) -> Result<(), Refusal> {
         let Some(top) = &layout.top_records else {
             return Ok(());

@@ -201,6 +201,7 @@ impl Aggregate {
 }
 
 /// A final result has the last timestamp of its window, which ends at `end`. An update has that of its record.
+#[inline(never)]
 fn emit(group: &[u8], value: &[u8], end: Option<i64>, out: &mut Output) {
     let key = if group.is_empty() { Part::Null } else { Part::Bytes(group) };
     let timestamp = end.map(|end| (end - 1).max(0));

@@ -21,9 +21,9 @@ use crate::timer::Timer;
 use crate::totals::{self, Totals};
 use crate::wire::{self, Reader, Writer, FOREIGN};
 use crate::{emit, order, sets, Outcome};
-use json::Missing;
+use json::{assign, Missing};
 use std::rc::Rc;
-use wasmill::{state, Output};
+use wasmill::{bytes::equal, state, Output};
 
 const PANE: u8 = b'p';
 const SET: u8 = b'v';
@@ -34,13 +34,22 @@ pub struct Ranking {
     series: Series,
     closed: Closed,
     panes: Open<()>,
+    /// The end of the last window that this call has found or made open.
+    opened: Option<i64>,
     key: Vec<u8>,
     value: Vec<u8>,
 }
 
 impl Ranking {
     pub fn new(series: Series, grace: i64, layout: &Rc<Layout>) -> Self {
-        Ranking { series, closed: Closed::new(grace), panes: Open::new(layout), key: Vec::new(), value: Vec::new() }
+        Ranking {
+            series,
+            closed: Closed::new(grace),
+            panes: Open::new(layout),
+            opened: None,
+            key: Vec::new(),
+            value: Vec::new(),
+        }
     }
 
     #[inline(never)]
@@ -66,7 +75,7 @@ impl Ranking {
     }
 
     /// Opens a group's totals in a pane.
-    #[inline(always)]
+    #[inline(never)]
     fn load(&mut self, missing: Missing, group: &[u8], pane: i64, closed: i64) -> usize {
         self.series.begin(PANE, &mut self.key).time(pane).extend_from_slice(group);
         let index = self.panes.add(missing, group, pane, &mut self.key);
@@ -75,7 +84,9 @@ impl Ranking {
             entry.totals.read(&self.value);
         } else {
             let first_open = if closed > pane { closed - closed.rem_euclid(advance) } else { pane } + advance;
-            if open(self.series, first_open, &entry.totals.layout) {
+            if self.opened.replace(first_open) != Some(first_open)
+                && open(self.series, first_open, &entry.totals.layout)
+            {
                 state::set_timer(&self.series.key(WINDOW), first_open + self.closed.grace);
             }
             entry.totals.clear();
@@ -92,6 +103,7 @@ impl Ranking {
             state::put(&entry.key, &self.value);
         });
         self.closed.forget();
+        self.opened = None;
     }
 }
 
@@ -211,6 +223,8 @@ struct Head {
     pane: i64,
     key: Vec<u8>,
     totals: Vec<u8>,
+    /// The first key after the pane.
+    end: Vec<u8>,
 }
 
 struct Closing<'a> {
@@ -232,7 +246,7 @@ impl Closing<'_> {
             let Some((key, totals)) = state::range(&from, &to).next() else { return heads };
             let found = Reader(&key[to.len() - 8..]).time();
             if found == pane || self.progress.cursor.is_empty() {
-                heads.push(Head { pane: found, key, totals });
+                heads.push(Head { pane: found, key, totals, end: key_at(self.series, PANE, found + 1) });
                 pane = found + self.series.advance;
             } else {
                 pane = found;
@@ -248,14 +262,16 @@ impl Closing<'_> {
         }
         let skip = key_at(series, PANE, start).len();
         let (mut totals, mut part) = (Totals::new(self.layout), Totals::new(self.layout));
-        while let Some(group) = heads.iter().map(|head| &head.key[skip..]).min().map(<[u8]>::to_vec) {
+        let (mut group, mut buffer) = (Vec::new(), Vec::new());
+        while let Some(least) = heads.iter().map(|head| &head.key[skip..]).min() {
+            assign(least, &mut group);
             if self.step.is_over() {
                 self.progress.cursor = group;
                 return false;
             }
             totals.clear();
             heads.retain_mut(|head| {
-                if head.key[skip..] != group {
+                if !equal(&head.key[skip..], &group) {
                     return true;
                 }
                 self.step.spend(head.key.len() + head.totals.len());
@@ -265,29 +281,31 @@ impl Closing<'_> {
                     state::delete(&head.key);
                 }
                 head.key.push(0);
-                let next = state::range(&head.key, &key_at(series, PANE, head.pane + 1)).next();
-                next.map(|entry| (head.key, head.totals) = entry).is_some()
+                let Some((key, stored)) = state::first(&head.key, &head.end, &mut buffer) else { return false };
+                assign(key, &mut head.key);
+                assign(stored, &mut head.totals);
+                true
             });
-            self.consider(&group, &totals);
+            self.consider(&group, &totals, &mut buffer);
         }
         self.progress.cursor.clear();
         true
     }
 
-    fn consider(&mut self, group: &[u8], totals: &Totals) {
-        let mut order = Vec::with_capacity(self.top.terms.len() * order::TOTAL_BYTES);
+    fn consider(&mut self, group: &[u8], totals: &Totals, order: &mut Vec<u8>) {
+        order.clear();
         for term in &self.top.terms {
             let total = totals.measure(term.of);
             if self.progress.narrow {
-                order::number(total.filter(|n| n.wraps == 0).map(|n| n.low), term.ascending, &mut order);
+                order::number(total.filter(|n| n.wraps == 0).map(|n| n.low), term.ascending, order);
             } else {
-                order::total(total, term.ascending, &mut order);
+                order::total(total, term.ascending, order);
             }
         }
-        if self.progress.offer(&order, self.top) {
+        if self.progress.offer(order, self.top) {
             let mut result = Vec::new();
             totals.render(Some((self.end - self.series.length, self.end)), &mut result);
-            state::put(&[&key_at(self.series, CANDIDATE, self.end), &order, group].concat(), &result);
+            state::put(&[&key_at(self.series, CANDIDATE, self.end), &order[..], group].concat(), &result);
             self.step.spend(result.len() + self.progress.best.len());
         }
     }

@@ -96,7 +96,7 @@ impl Sessions {
     }
 
     /// Opens the cell for a record's timestamp.
-    #[inline(always)]
+    #[inline(never)]
     fn load(&mut self, missing: Missing, group: &[u8], start: i64, at: i64) -> usize {
         let key = self.series.begin(CELL, &mut self.key).bytes(group).time(start);
         let index = self.open.add(missing, group, start, key);

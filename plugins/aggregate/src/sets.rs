@@ -71,19 +71,30 @@ impl Sets<'_> {
             if bits & set.bit() == 0 || set.bank() != bank {
                 continue;
             }
-            let key = || [self.scope, &column.id.to_be_bytes(), text.0].concat();
-            if keyed && wire::get(&key()).is_some_and(|stored| Reader(&stored).uint() == set.epoch) {
+            if (keyed || store_keys)
+                && !is_new([self.scope, &column.id.to_be_bytes(), text.0], set.epoch, keyed, store_keys)
+            {
                 continue;
             }
             set.count += 1;
-            if store_keys {
-                state::put(&key(), Vec::new().uint(set.epoch));
-            } else {
+            if !store_keys {
                 counted |= set.bit();
             }
         }
         counted
     }
+}
+
+/// Reports whether a value lacks its own key, and then stores that key if asked to. Unless `keyed`, no value has one.
+#[cold]
+#[inline(never)]
+fn is_new(key: [&[u8]; 3], epoch: u64, keyed: bool, stores: bool) -> bool {
+    let key = key.concat();
+    let new = !keyed || wire::get(&key).is_none_or(|stored| Reader(&stored).uint() != epoch);
+    if new && stores {
+        state::put(&key, Vec::new().uint(epoch));
+    }
+    new
 }
 
 impl Values {
@@ -121,7 +132,7 @@ impl Values {
                 (bits, members) = (bits | sets.all[*i].bit(), others);
             }
             id.clear();
-            id.uint(bank).extend_from_slice(first.text());
+            first.append_text(id.uint(bank));
             let (place, list) = (self.inline.find(&id), &mut self.inline.list);
             if self.pages == 0 {
                 bits = sets.count(&id, bits & !place.map_or(0, |at| list[at]), self.keyed, false);

@@ -16,11 +16,25 @@ pub struct Entry<'a> {
 
 /// Yields each entry with the offset of its end.
 pub fn entries(list: &[u8]) -> impl Iterator<Item = (Entry<'_>, usize)> {
-    let mut r = Reader(list);
-    std::iter::from_fn(move || {
-        let entry = (!r.0.is_empty()).then(|| Entry { order: r.bytes(), at: r.time(), value: r.bytes() })?;
-        Some((entry, list.len() - r.0.len()))
-    })
+    Entries { rest: Reader(list), size: list.len() }
+}
+
+struct Entries<'a> {
+    rest: Reader<'a>,
+    size: usize,
+}
+
+impl<'a> Iterator for Entries<'a> {
+    type Item = (Entry<'a>, usize);
+
+    #[inline(always)]
+    fn next(&mut self) -> Option<Self::Item> {
+        let r = &mut self.rest;
+        if r.0.is_empty() {
+            return None;
+        }
+        Some((Entry { order: r.bytes(), at: r.time(), value: r.bytes() }, self.size - r.0.len()))
+    }
 }
 
 /// Adds an entry if it is among the best, and reports whether it is.
@@ -35,6 +49,12 @@ pub fn offer<T>(list: &mut Vec<u8>, new: Entry, top: &Top<T>) -> bool {
         }
         place = end;
     }
+    insert(list, place, new, top);
+    true
+}
+
+#[inline(never)]
+fn insert<T>(list: &mut Vec<u8>, place: usize, new: Entry, top: &Top<T>) {
     let worse = list.split_off(place);
     list.bytes(new.order).time(new.at).bytes(new.value).extend_from_slice(&worse);
     let mut rest = entries(list).skip(top.n - 1);
@@ -42,7 +62,6 @@ pub fn offer<T>(list: &mut Vec<u8>, new: Entry, top: &Top<T>) -> bool {
         rest.take_while(|(entry, _)| top.ties && entry.order == last.order).last().map_or(end, |(_, end)| end)
     });
     list.truncate(end.unwrap_or(usize::MAX));
-    true
 }
 
 /// Whether ties have made a list too long.

@@ -392,7 +392,7 @@ impl Pick {
         let (new, old) = ((at, value), (self.at, &self.value[..]));
         if self.value.is_empty() || if first { new < old } else { new > old } {
             self.at = at;
-            value.clone_into(&mut self.value);
+            json::assign(value, &mut self.value);
         }
     }
 

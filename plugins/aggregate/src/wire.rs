@@ -54,7 +54,7 @@ impl Writer for Vec<u8> {
 
     #[inline(always)]
     fn bytes(&mut self, content: &[u8]) -> &mut Self {
-        self.uint(content.len() as u64).extend_from_slice(content);
+        json::append(content, self.uint(content.len() as u64));
         self
     }
 }

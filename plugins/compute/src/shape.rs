@@ -2,7 +2,7 @@
 
 use crate::setting::{Refusal, Setting};
 use expr::{Facts, Scope, CODE_FAULT, MAX_BYTES, TOO_LARGE};
-use json::{kind, quote, Found, Kind, Settings};
+use json::{append, append_start, kind, quote, Found, Kind, Settings};
 
 pub enum Shape {
     Unchanged,
@@ -74,21 +74,26 @@ impl Shape {
         match self {
             Shape::Unchanged => return Ok(None),
             Shape::Whole(setting) => {
-                setting.required(facts.write(&setting.expression, to).map(|present| present.then_some(())))?
+                let written = facts.write(&setting.expression, to);
+                setting.required(written.map(|()| (to != b"null").then_some(())))?
             }
             Shape::Object(members) if members.is_empty() => to.extend_from_slice(b"{}"),
-            Shape::Object(members) => {
-                for member in members {
-                    member.write_prefix(to);
-                    member.write(facts, limit, to)?;
-                }
-                to[0] = b'{'; // the first comma
-                to.push(b'}');
-            }
+            Shape::Object(members) => write_object(members, facts, limit, to)?,
             Shape::Edited(edits) => edits.write(facts, old, matches, limit, to)?,
         }
         Ok(Some(to))
     }
+}
+
+#[inline(never)]
+fn write_object<'a>(members: &'a [Member], facts: &Facts<'a>, limit: usize, to: &mut Vec<u8>) -> Result<(), Refusal> {
+    for member in members {
+        member.write_prefix(to);
+        member.write(facts, limit, to)?;
+    }
+    to[0] = b'{'; // the first comma
+    to.push(b'}');
+    Ok(())
 }
 
 impl Member {
@@ -102,17 +107,15 @@ impl Member {
     #[inline(always)]
     fn write_prefix(&self, to: &mut Vec<u8>) {
         if self.prefix.len() > self.padded.len() {
-            return to.extend_from_slice(&self.prefix);
+            return append(&self.prefix, to);
         }
-        let end = to.len() + self.prefix.len();
-        to.extend_from_slice(&self.padded);
-        to.truncate(end);
+        append_start(&self.padded, self.prefix.len(), to);
     }
 
     #[inline(always)]
     fn write<'a>(&'a self, facts: &Facts<'a>, limit: usize, to: &mut Vec<u8>) -> Result<(), Refusal> {
         match facts.write(&self.setting.expression, to) {
-            Ok(_) if to.len() <= limit => Ok(()),
+            Ok(()) if to.len() <= limit => Ok(()),
             result => Err(self.setting.fault(result.err().unwrap_or(TOO_LARGE))),
         }
     }
@@ -161,13 +164,17 @@ impl Edits {
             match self.actions.get(f.path) {
                 _ if f.start < done => (), // it lies in a member that is gone
                 Some(&Action::Set(index)) => {
-                    to.extend_from_slice(&old[done..f.start]);
+                    append(&old[done..f.start], to);
                     self.set[index].1.write(facts, limit, to)?;
                     done = f.end;
                 }
                 Some(Action::Remove) => {
-                    to.extend_from_slice(&old[done..f.key]);
-                    if let [b',', rest @ ..] = old[f.end..].trim_ascii_start() {
+                    if done < f.key {
+                        append(&old[done..f.key], to);
+                    }
+                    if old[f.end..].first_chunk() == Some(b",\"") {
+                        done = f.end + 1;
+                    } else if let [b',', rest @ ..] = old[f.end..].trim_ascii_start() {
                         done = old.len() - rest.trim_ascii_start().len();
                     } else {
                         let kept = to.trim_ascii_end();
@@ -178,15 +185,15 @@ impl Edits {
                 _ => (),
             }
         }
-        to.extend_from_slice(&old[done..end]);
+        append(&old[done..end], to);
         for (_, member) in self.set.iter().filter(|(field, _)| !facts.has(*field)) {
             let is_first = to.last() == Some(&b'{');
-            to.extend_from_slice(&member.prefix[usize::from(is_first)..]);
+            append(&member.prefix[usize::from(is_first)..], to);
             member.write(facts, limit, to)?;
         }
         match &old[end..] {
             b"}" => to.push(b'}'),
-            rest => to.extend_from_slice(rest),
+            rest => append(rest, to),
         }
         Ok(())
     }

@@ -31,7 +31,7 @@ pub fn call(name: &str, args: Vec<Term>) -> Result<Term, String> {
         "upper" => (1, 1, Ok(Function::Text(Text::Upper))),
         "trim" => (1, 1, Ok(Function::Text(Text::Trim))),
         "substring" => (2, 3, Ok(Function::Text(Text::Substring))),
-        "splitPart" => (3, 3, Ok(Function::Text(Text::SplitPart))),
+        "splitPart" => (3, 3, Ok(Function::SplitPart)),
         "replace" => (3, 3, Ok(Function::Text(Text::Replace))),
         "extract" => (2, 3, extract(&args)),
         "replaceRegex" => (3, 3, replace_regex(&args)),
@@ -44,7 +44,7 @@ pub fn call(name: &str, args: Vec<Term>) -> Result<Term, String> {
         "second" => (1, 1, Ok(Function::Clock(Clock::Part(1000, 60)))),
         "truncateTime" => (2, 2, period(&args).map(Function::Clock)),
         "parseTime" => (1, 2, format(&args, true).map(Function::ParseTime)),
-        "formatTime" => (1, 2, format(&args, false).map(|f| Function::FormatTime(f.unwrap_or(time::RFC_3339.into())))),
+        "formatTime" => (1, 2, format(&args, false).map(|f| Function::FormatTime(time::Format::new(f)))),
         _ => return Err("is not a function".into()),
     };
     if !(least..=most).contains(&args.len()) {
@@ -100,7 +100,7 @@ fn quoted<'a>(arg: Option<&'a Term>, what: &str) -> Result<&'a [u8], String> {
 }
 
 fn whole(arg: &Term) -> Option<i64> {
-    let Term::Number(n) = arg else { return None };
+    let Term::Number(n, _) = arg else { return None };
     n.floor().filter(|&floor| n.compare(floor.into()).is_eq())
 }
 

@@ -5,7 +5,8 @@ use crate::lexer::Token;
 use crate::operands::LITERALS;
 use crate::parser::Parser;
 use crate::pattern::Pattern;
-use crate::term::{Comparison, Relation, Term};
+use crate::relation::{Comparison, Relation};
+use crate::term::Term;
 use crate::{calls, time, Expr, Literal, Subject, Test};
 use json::digits;
 use std::cmp::Ordering::{self, Equal, Greater, Less};
@@ -105,14 +106,14 @@ impl Parser<'_> {
 
     fn computed(&mut self, left: Term, relation: Relation) -> Expr {
         self.computes = true;
-        Expr::Computed(Comparison { left, relation, parts: self.reads.parts }.into())
+        Expr::Computed(Comparison::new(left, relation, self.reads.parts).into())
     }
 
     /// A string that is compared with a timestamp or another certain number stands for a time.
     fn comparable(&self, left: &Term, literal: Literal) -> Result<Term, String> {
         match literal {
             Literal::String(text) if calls::is_numeric(left) => match time::parse_standard(&text) {
-                Some(ms) => Ok(Term::Number(Box::new(ms.into()))),
+                Some(ms) => Ok(Term::number(ms.into())),
                 None => Err(self.expected("a time such as '2026-01-31T12:00:00Z', or a number,")),
             },
             _ => Ok(literal.into()),

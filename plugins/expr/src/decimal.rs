@@ -1,6 +1,7 @@
 //! Decimal numbers with 20 digits before the point and 18 after it. A result with more places is rounded half away from
 //! zero. Most numbers fit in 64 bits, which a guest computes much faster than 128.
 
+use crate::short::Short;
 use json::digits;
 use std::cmp::Ordering;
 
@@ -47,6 +48,17 @@ impl Decimal {
     fn new(negative: bool, magnitude: u128, scale: u32) -> Option<Self> {
         let digits = (magnitude < power(WHOLE_DIGITS + scale)).then_some(magnitude as i128)?;
         Some(Decimal { digits: if negative { -digits } else { digits }, scale })
+    }
+
+    /// The digits of 1 at a scale.
+    #[inline(always)]
+    pub fn unit(scale: u32) -> u64 {
+        power(scale) as u64
+    }
+
+    #[inline(always)]
+    pub fn short(self) -> Option<Short> {
+        Short::new(self.digits.try_into().ok()?, self.scale)
     }
 
     /// Reads a JSON number of at most 18 digits without an exponent. The result is exact.
@@ -108,7 +120,7 @@ impl Decimal {
         if self.is_negative() {
             to.push(b'-');
         }
-        let (n, unit) = (self.magnitude(), power(self.scale) as u64);
+        let (n, unit) = (self.magnitude(), Self::unit(self.scale));
         let whole = match u64::try_from(n) {
             _ if unit == 1 => n,
             Ok(small) => (small / unit).into(),

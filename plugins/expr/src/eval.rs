@@ -1,6 +1,7 @@
 //! Finds out whether a condition holds for a record.
 
 use crate::scope::Facts;
+use crate::short::Short;
 use crate::term::{Case, Term};
 use crate::{Expr, Literal, Subject, Test};
 use json::{compare_numbers, digits, elements, is_number, kind, text, Kind};
@@ -22,38 +23,26 @@ impl<'a> Facts<'a> {
         let holds = match e {
             Expr::Test(Subject::Field(path), test) => self.field_passes(*path, test),
             Expr::Test(Subject::Key, test) => part_passes(self.record.key(), test),
+            Expr::Computed(comparison) => self.relates(comparison),
             _ => self.evaluate(e),
         };
         holds != negated
     }
 
     /// Returns the result for the first condition that holds.
-    #[inline(never)]
+    #[inline(always)]
     pub(crate) fn choose(&self, cases: &'a [Case]) -> Option<&'a Term> {
         let holds = |e: &'a Expr| match e {
             Expr::Test(Subject::Field(path), Test::Whole(range, _)) => {
-                self.whole(*path).map_or_else(|| self.evaluate(e), |n| range.contains(&n))
+                match self.short_field(*path).map(Short::parts) {
+                    Some((n @ 0.., 0)) => range.contains(&(n as u64)),
+                    _ => self.evaluate(e),
+                }
             }
+            Expr::Computed(comparison) => self.relates(comparison),
             _ => self.evaluate(e),
         };
         cases.iter().find(|case| case.conditions.iter().all(holds)).map(|case| &case.result)
-    }
-
-    /// Returns a field's only match if it is a short whole number. Cases often compare one field with several limits.
-    #[inline(always)]
-    fn whole(&self, path: usize) -> Option<u64> {
-        match self.scratch.whole.get() {
-            Some((known, number)) if known == path => Some(number),
-            _ => self.read_whole(path),
-        }
-    }
-
-    #[inline(never)]
-    fn read_whole(&self, path: usize) -> Option<u64> {
-        let slot = Some(self.scratch.slots[path]).filter(|slot| slot.start != 0)?;
-        let number = digits::whole(&self.value[slot.start..slot.end])?;
-        self.scratch.whole.set(Some((path, number)));
-        Some(number)
     }
 
     #[inline(never)]
@@ -63,11 +52,12 @@ impl<'a> Facts<'a> {
             Expr::All(list) => list.iter().all(|e| self.hold(e)),
             Expr::Not(e) => !self.hold(e),
             Expr::Test(subject, test) => self.passes(subject, test),
-            Expr::Computed(comparison) => self.relates(comparison) == Some(true),
+            Expr::Computed(comparison) => self.relates(comparison),
         }
     }
 
     /// Whether one of the values that the subject has passes the test.
+    #[inline(never)]
     fn passes(&self, subject: &Subject, test: &Test) -> bool {
         let part = |part: Option<&[u8]>| part_passes(part, test);
         match subject {

@@ -11,6 +11,7 @@ use json::{elements, is_number};
 use std::cmp::Ordering;
 use std::ops::ControlFlow;
 
+#[repr(u32)] // see `Term`
 pub enum Function {
     Coalesce,
     String,
@@ -18,16 +19,25 @@ pub enum Function {
     Length,
     Math(Math),
     Text(Text),
+    SplitPart,
     Count,
     /// An integer that follows from a time.
     Clock(Clock),
     /// Without a format, RFC 3339.
     ParseTime(Option<Vec<u8>>),
-    FormatTime(Vec<u8>),
+    FormatTime(time::Format),
     /// With the number of the group.
     Extract(Box<Pattern>, usize),
     /// With the pieces of the replacement: each text is followed by a group.
     ReplaceRegex(Box<Pattern>, Vec<(Vec<u8>, Option<usize>)>),
+}
+
+impl Function {
+    #[inline(always)]
+    pub fn returns_text(&self) -> bool {
+        use Function::{Extract, FormatTime, ReplaceRegex, SplitPart, Text};
+        matches!(self, Text(_) | SplitPart | FormatTime(_) | Extract(..) | ReplaceRegex(..))
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -46,7 +56,6 @@ pub enum Text {
     Upper,
     Trim,
     Substring,
-    SplitPart,
     Replace,
 }
 
@@ -77,7 +86,6 @@ impl<'a> Facts<'a> {
             Function::Json => self.parse_json(self.text_of(&args[0])?),
             Function::Length => Value::integer(self.length(&self.any_of(&args[0])?)? as i64),
             Function::Math(function) => self.math(*function, args).map(Value::Number),
-            Function::Text(function) => self.edit(*function, args).map(Value::Text),
             Function::Count => Value::integer(text::count(self.text_of(&args[0])?, self.separator(&args[1])?)),
             Function::Clock(function) => Value::integer(clock(*function, self.time_of(&args[0])?)),
             Function::ParseTime(None) => Value::integer(self.time_of(&args[0])?),
@@ -85,18 +93,28 @@ impl<'a> Facts<'a> {
                 Some(time) => Value::integer(time),
                 None => self.scratch.fail("a text is not a valid time in the format of parseTime"),
             },
-            Function::FormatTime(format) => {
-                let time = self.time_of(&args[0])?;
-                self.scratch.written(|to| time::write(time, format, to)).map(Value::Text)
-            }
+            _ => self.call_for_text(function, args).map(Value::Text),
+        }
+    }
+
+    /// Is `call` for a function that `returns_text`.
+    #[inline(never)]
+    pub(crate) fn call_for_text(&self, function: &'a Function, args: &'a [Term]) -> Option<&'a [u8]> {
+        if let Function::FormatTime(format) = function {
+            let time = self.time_of(&args[0])?;
+            return self.scratch.copy(&format.text(time));
+        }
+        let text = self.text_of(&args[0])?;
+        match function {
+            Function::SplitPart => text::piece(text, self.separator(&args[1])?, self.index(&args[2])?),
+            Function::Text(function) => self.edit(*function, text, args),
             Function::Extract(pattern, group) => {
-                let text = self.to_unicode(self.text_of(&args[0])?)?;
+                let text = self.to_unicode(text)?;
                 pattern.search(text, 0)?;
-                pattern.group(text, *group).map(Value::Text)
+                pattern.group(text, *group)
             }
-            Function::ReplaceRegex(pattern, pieces) => {
-                self.replace_matches(self.to_unicode(self.text_of(&args[0])?)?, pattern, pieces).map(Value::Text)
-            }
+            Function::ReplaceRegex(pattern, pieces) => self.replace_matches(self.to_unicode(text)?, pattern, pieces),
+            _ => unreachable!("the function returns no text"),
         }
     }
 
@@ -148,8 +166,15 @@ impl<'a> Facts<'a> {
         self.to_number(&Value::Json(digits)).map(|n| if text[0] == b'-' { n.negated() } else { n })
     }
 
-    #[inline(never)]
+    /// A literal takes no call.
+    #[inline(always)]
     fn index(&self, term: &'a Term) -> Option<usize> {
+        let literal = if let Term::Number(_, Some(n)) = term { n.integer() } else { None };
+        literal.and_then(|n| n.try_into().ok()).or_else(|| self.compute_index(term))
+    }
+
+    #[inline(never)]
+    fn compute_index(&self, term: &'a Term) -> Option<usize> {
         let number = self.number_of(term)?;
         match number.floor() {
             Some(n @ 0..) if number.compare(n.into()).is_eq() => Some(usize::try_from(n).unwrap_or(usize::MAX)),
@@ -157,6 +182,7 @@ impl<'a> Facts<'a> {
         }
     }
 
+    #[inline(always)]
     fn separator(&self, term: &'a Term) -> Option<&'a [u8]> {
         match self.text_of(term)? {
             [] => self.scratch.fail("the text to search for is empty"),
@@ -165,8 +191,8 @@ impl<'a> Facts<'a> {
     }
 
     #[inline(never)]
-    fn edit(&self, function: Text, args: &'a [Term]) -> Option<&'a [u8]> {
-        let (scratch, text) = (self.scratch, self.text_of(&args[0])?);
+    fn edit(&self, function: Text, text: &'a [u8], args: &'a [Term]) -> Option<&'a [u8]> {
+        let scratch = self.scratch;
         match function {
             Text::Concat => scratch.build(|| {
                 scratch.append(text)?;
@@ -188,7 +214,6 @@ impl<'a> Facts<'a> {
                 let Some(length) = args.get(2) else { return Some(rest) };
                 Some(&rest[..text::skip(rest, self.index(length)?)])
             }
-            Text::SplitPart => text::piece(text, self.separator(&args[1])?, self.index(&args[2])?),
             Text::Replace => {
                 let (old, new, mut before) = (self.separator(&args[1])?, self.text_of(&args[2])?, &[][..]);
                 let append = |piece| {
@@ -224,7 +249,7 @@ impl<'a> Facts<'a> {
 }
 
 #[inline(never)]
-fn clock(function: Clock, time: i64) -> i64 {
+pub fn clock(function: Clock, time: i64) -> i64 {
     match function {
         Clock::Year => Date::of(time).year.into(),
         Clock::Month => Date::of(time).month.into(),

@@ -12,24 +12,28 @@ mod lexer;
 mod operands;
 mod parser;
 mod pattern;
+mod relation;
 mod scope;
+mod short;
 mod term;
 mod text;
 mod time;
 mod tombstone;
 mod value;
+mod write;
 
 pub use scope::{Expression, Facts, Failure, Reads, Scope, CODE_FAULT, MAX_BYTES, TOO_LARGE};
 pub use tombstone::Truth;
 
 use json::Found;
 use pattern::Pattern;
+use relation::Comparison;
 use std::cmp::Ordering;
 use std::ops::Range;
-use term::Comparison;
 use wasmill::Record;
 
 /// A condition, or a part of one.
+#[repr(u32)] // see `Term`
 enum Expr {
     Any(Vec<Expr>),
     All(Vec<Expr>),
@@ -40,6 +44,7 @@ enum Expr {
 
 /// What a test looks at.
 #[derive(Clone, Debug, PartialEq)]
+#[repr(u32)]
 enum Subject {
     Field(usize), // of the JSON value, by its number among the paths of all conditions
     Value,
@@ -50,6 +55,7 @@ enum Subject {
     Timestamp,
 }
 
+#[repr(u32)]
 enum Test {
     Exists,
     In(Vec<Literal>),
@@ -112,7 +118,7 @@ impl Conditions {
         if self.computes {
             self.scope.scratch.begin(found);
         }
-        let facts = Facts { record: r, value, found, scratch: &self.scope.scratch };
+        let facts = Facts::new(r, value, found, &self.scope.scratch);
         let first = self.all.iter().position(|e| facts.hold(e));
         match self.scope.scratch.fault.get() {
             None => Ok(first),

@@ -13,15 +13,19 @@ impl From<Literal> for Term {
     #[inline(never)]
     fn from(literal: Literal) -> Self {
         let short = if let Literal::Number(digits) = &literal { Decimal::parse_short(digits) } else { None };
-        short.map_or(Term::Literal(literal), |n| Term::Number(n.into()))
+        short.map_or(Term::Literal(literal), Term::number)
     }
 }
 
 impl Term {
+    pub fn number(n: Decimal) -> Self {
+        Term::Number(n.into(), n.short())
+    }
+
     pub fn literal(&self) -> Option<Literal> {
         match self {
             Term::Literal(literal) => Some(literal.clone()),
-            Term::Number(n) => {
+            Term::Number(n, _) => {
                 let mut digits = Vec::new();
                 n.write(&mut digits);
                 Some(Literal::Number(digits))

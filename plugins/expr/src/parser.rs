@@ -173,7 +173,7 @@ impl<'a> Parser<'a> {
             self.descend()?;
             let steps = vec![(Operator::Subtract, self.signed()?)];
             self.depth -= 1;
-            return Ok(Term::Arithmetic(Term::Number(Box::new(0.into())).into(), steps));
+            return Ok(Term::Arithmetic(Term::number(0.into()).into(), steps));
         }
         if self.accept("(") {
             let inner = self.any()?;

@@ -1,10 +1,12 @@
 //! What the expressions of a plugin share: one search for their fields, and memory for their results.
 
 use crate::parser;
+use crate::short::Short;
 use crate::term::Term;
 use bumpalo::Bump;
 use json::{Found, Invalid, OnInvalid, Path, Paths};
 use std::cell::{Cell, RefCell};
+use std::ops::Range;
 use wasmill::{Output, Record};
 
 /// The most text that the expressions may compute for one record.
@@ -48,17 +50,28 @@ pub struct Expression {
     pub reads: Reads,
 }
 
-/// Where the value has a field.
-#[derive(Clone, Copy)]
-pub(crate) struct Slot {
-    pub start: usize,
-    pub end: usize,
-}
+/// Where the value has a field: the start in the lower half, and the end in the upper. One load reads both.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) struct Slot(u64);
 
 impl Slot {
     // No field starts at 0.
-    const MISSING: Slot = Slot { start: 0, end: 0 };
-    const SEVERAL: Slot = Slot { start: 0, end: 1 };
+    const MISSING: Slot = Slot::new(0, 0);
+    const SEVERAL: Slot = Slot::new(0, 1);
+
+    const fn new(start: usize, end: usize) -> Self {
+        Slot((end as u64) << 32 | start as u64)
+    }
+
+    fn end(self) -> usize {
+        (self.0 >> 32) as usize
+    }
+
+    /// The field's only match.
+    #[inline(always)]
+    pub fn range(self) -> Option<Range<usize>> {
+        Some(self.0 as u32 as usize..self.end()).filter(|range| range.start != 0)
+    }
 }
 
 /// The state of the evaluation of one record. Its memory is reused.
@@ -67,9 +80,9 @@ pub(crate) struct Scratch {
     pub slots: Vec<Slot>,
     /// The first fault. Evaluation continues after it with null.
     pub fault: Cell<Option<&'static str>>,
-    /// The field that was last read as a whole number, and that number.
-    pub whole: Cell<Option<(usize, u64)>>,
     results: Bump,
+    /// Whether `results` has been used for this record.
+    allocated: Cell<bool>,
     used: Cell<usize>,
     /// A stack of unfinished texts.
     draft: RefCell<Vec<u8>>,
@@ -77,21 +90,24 @@ pub(crate) struct Scratch {
 
 impl Scratch {
     /// Prepares for a record, and reports whether a field has several matches.
-    #[inline(never)]
+    #[inline(always)]
     pub fn begin(&mut self, found: &[Found]) -> bool {
-        self.results.reset();
-        (self.used, self.fault, self.whole) = (0.into(), None.into(), None.into());
-        self.slots.fill(Slot::MISSING);
-        let mut several = false;
-        for f in found {
-            let slot = &mut self.slots[f.path];
-            if f.start < slot.end {
-                continue; // an element of the array that was found, because another path leads into it
-            }
-            several |= slot.end != 0;
-            *slot = if slot.end == 0 { Slot { start: f.start, end: f.end } } else { Slot::SEVERAL };
+        if self.allocated.get() {
+            self.release();
         }
-        several
+        self.fault = None.into();
+        !place_single(found, &mut self.slots) && place_any(found, &mut self.slots)
+    }
+
+    #[inline(never)]
+    fn release(&mut self) {
+        self.results.reset();
+        (self.used, self.allocated) = Default::default();
+    }
+
+    fn allocator(&self) -> &Bump {
+        self.allocated.set(true);
+        &self.results
     }
 
     pub fn fail<T>(&self, why: &'static str) -> Option<T> {
@@ -122,25 +138,64 @@ impl Scratch {
         if self.used.get() + draft.len() + piece.len() > MAX_BYTES {
             return self.fail(TOO_LARGE);
         }
-        draft.extend_from_slice(piece);
+        json::append(piece, &mut draft);
         Some(())
     }
 
     #[inline(never)]
     fn finish(&self, start: usize, complete: bool) -> Option<&[u8]> {
         let mut draft = self.draft.borrow_mut();
-        let used = self.used.get() + draft.len() - start;
-        let text = if used > MAX_BYTES {
-            self.fail(TOO_LARGE)
-        } else if complete {
-            self.used.set(used);
-            Some(&*self.results.alloc_slice_copy(&draft[start..]))
-        } else {
-            None
-        };
+        let text = if complete { self.copy(&draft[start..]) } else { self.room(draft.len() - start).and(None) };
         draft.truncate(start);
         text
     }
+
+    /// Returns what `used` becomes with a further text.
+    fn room(&self, length: usize) -> Option<usize> {
+        Some(self.used.get() + length).filter(|&used| used <= MAX_BYTES).or_else(|| self.fail(TOO_LARGE))
+    }
+
+    /// Returns a copy that lasts until the next record.
+    #[inline(never)]
+    pub fn copy(&self, text: &[u8]) -> Option<&[u8]> {
+        self.used.set(self.room(text.len())?);
+        Some(self.allocator().alloc_slice_copy(text))
+    }
+}
+
+/// Fills the slots, and reports success, if each of up to 64 fields has at most one match.
+#[inline(always)]
+fn place_single(found: &[Found], slots: &mut [Slot]) -> bool {
+    if !(1..=64).contains(&slots.len()) {
+        return false;
+    }
+    let mut missing = u64::MAX >> (64 - slots.len());
+    for f in found {
+        slots[f.path] = Slot::new(f.start, f.end);
+        missing &= !(1 << f.path);
+    }
+    let single = missing.count_ones() as usize + found.len() == slots.len();
+    while missing != 0 {
+        slots[missing.trailing_zeros() as usize] = Slot::MISSING;
+        missing &= missing - 1;
+    }
+    single
+}
+
+/// Fills the slots, and reports whether a field has several matches.
+#[inline(never)]
+fn place_any(found: &[Found], slots: &mut [Slot]) -> bool {
+    slots.fill(Slot::MISSING);
+    let mut several = false;
+    for f in found {
+        let slot = &mut slots[f.path];
+        if f.start < slot.end() {
+            continue; // an element of the array that was found, because another path leads into it
+        }
+        several |= *slot != Slot::MISSING;
+        *slot = if *slot == Slot::MISSING { Slot::new(f.start, f.end) } else { Slot::SEVERAL };
+    }
+    several
 }
 
 /// A record, and the fields that were found in its value.
@@ -149,23 +204,39 @@ pub struct Facts<'a> {
     pub(crate) value: &'a [u8],
     pub(crate) found: &'a [Found],
     pub(crate) scratch: &'a Scratch,
+    /// Those of `scratch`, one load closer.
+    pub(crate) slots: &'a [Slot],
+    /// The field that was last read as a number. Conditions often compare one field with several limits.
+    pub(crate) number: Cell<Option<(usize, Short)>>,
+    /// The field that was last read as a string without escapes.
+    pub(crate) string: Cell<Option<(usize, &'a [u8])>>,
 }
 
 impl<'a> Facts<'a> {
+    #[inline(always)]
+    pub(crate) fn new(record: &'a Record<'a>, value: &'a [u8], found: &'a [Found], scratch: &'a Scratch) -> Self {
+        Facts { record, value, found, scratch, slots: &scratch.slots, number: None.into(), string: None.into() }
+    }
+
     /// A list that lasts as long as the results of the expressions.
     pub fn list<T: Copy>(&self, length: usize, fill: T) -> &'a mut [T] {
-        self.scratch.results.alloc_slice_fill_copy(length, fill)
+        self.scratch.allocator().alloc_slice_fill_copy(length, fill)
+    }
+
+    /// The JSON of a field's only match.
+    #[inline(always)]
+    pub(crate) fn field(&self, field: usize) -> Option<&'a [u8]> {
+        self.value.get(self.slots[field].range()?)
     }
 
     #[inline(always)]
     pub fn has(&self, field: usize) -> bool {
-        self.scratch.slots[field].end != 0
+        self.slots[field] != Slot::MISSING
     }
 
     /// Whether a field has one match, which is a string, number or boolean.
     pub fn has_scalar(&self, field: usize) -> bool {
-        let start = self.scratch.slots[field].start;
-        start != 0 && !matches!(self.value[start], b'n' | b'{' | b'[')
+        self.field(field).is_some_and(|json| !matches!(json[0], b'n' | b'{' | b'['))
     }
 }
 
@@ -215,6 +286,6 @@ impl Scope {
             found = self.last.find(value)?;
             self.scratch.begin(found);
         }
-        Ok((Facts { record, value, found, scratch: &self.scratch }, matches))
+        Ok((Facts::new(record, value, found, &self.scratch), matches))
     }
 }

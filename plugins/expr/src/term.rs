@@ -2,17 +2,17 @@
 
 use crate::decimal::Decimal;
 use crate::functions::Function;
-use crate::pattern::Pattern;
 use crate::scope::Facts;
+use crate::short::Short;
 use crate::value::{Value, OUT_OF_RANGE};
-use crate::{Expr, Literal, Subject};
-use json::elements;
-use std::cmp::Ordering;
+use crate::{text, Expr, Literal, Subject};
+use json::digits;
 
+#[repr(u32)] // a guest tests an explicit tag faster than one that the compiler has hidden in a field
 pub enum Term {
     Part(Subject),
     /// A number that `Decimal` holds exactly. Any other is a `Literal`.
-    Number(Box<Decimal>),
+    Number(Box<Decimal>, Option<Short>),
     Literal(Literal),
     Condition(Box<Expr>),
     /// The operations apply from left to right, so a long sum does not nest.
@@ -36,34 +36,13 @@ pub enum Operator {
     Remainder,
 }
 
-/// A test that is more than the comparison of a part of the record with a literal.
-pub struct Comparison {
-    pub left: Term,
-    pub relation: Relation,
-    /// The parts of a record that both sides read.
-    pub parts: u32,
-}
-
-pub enum Relation {
-    In(Vec<Term>),
-    /// Which outcomes of a comparison pass.
-    Compare(&'static [Ordering], Term),
-    Contains(Term),
-    StartsWith(Term),
-    EndsWith(Term),
-    Matches(Box<Pattern>),
-}
-
 impl<'a> Facts<'a> {
     /// Fields and numbers take no call.
     #[inline(always)]
     pub(crate) fn value_of(&self, term: &'a Term) -> Option<Value<'a>> {
         match term {
-            Term::Part(Subject::Field(path)) if self.scratch.slots[*path].start != 0 => {
-                let slot = self.scratch.slots[*path];
-                Value::of_json(&self.value[slot.start..slot.end])
-            }
-            Term::Number(n) => Some(Value::Number(**n)),
+            Term::Part(Subject::Field(path)) => self.field(*path).map_or_else(|| self.compute(term), Value::of_json),
+            Term::Number(n, _) => Some(Value::Number(**n)),
             _ => self.compute(term),
         }
     }
@@ -76,27 +55,59 @@ impl<'a> Facts<'a> {
 
     #[inline(never)]
     pub(crate) fn number_of(&self, term: &'a Term) -> Option<Decimal> {
-        self.to_number(&self.value_of(term)?)
+        self.to_number(self.value_of(term).as_ref()?)
     }
 
-    #[inline(never)]
+    /// A literal takes no call.
+    #[inline(always)]
     pub(crate) fn text_of(&self, term: &'a Term) -> Option<&'a [u8]> {
         match term {
             Term::Literal(Literal::String(text)) => Some(text),
-            _ => self.to_text(&self.value_of(term)?),
+            _ => self.compute_text(term),
+        }
+    }
+
+    #[inline(never)]
+    fn compute_text(&self, term: &'a Term) -> Option<&'a [u8]> {
+        match term {
+            Term::Call(function, args) if function.returns_text() => self.call_for_text(function, args),
+            Term::Part(Subject::Field(path)) => match self.field(*path) {
+                Some(json) if json[0] != b'"' && digits::whole(json).is_some() => Some(json),
+                _ => self.plain_string(term).or_else(|| self.convert_to_text(term)),
+            },
+            _ => self.convert_to_text(term),
+        }
+    }
+
+    #[inline(never)]
+    fn convert_to_text(&self, term: &'a Term) -> Option<&'a [u8]> {
+        self.to_text(self.any_of(term).as_ref()?)
+    }
+
+    /// The text of a term that is a field with a string without escapes.
+    #[inline(always)]
+    pub(crate) fn plain_string(&self, term: &Term) -> Option<&'a [u8]> {
+        let Term::Part(Subject::Field(path)) = *term else { return None };
+        match self.string.get() {
+            Some((known, text)) if known == path => Some(text),
+            _ => {
+                let text = text::unescaped(self.field(path)?)?;
+                self.string.set(Some((path, text)));
+                Some(text)
+            }
         }
     }
 
     #[inline(never)]
     pub(crate) fn time_of(&self, term: &'a Term) -> Option<i64> {
-        self.to_time(&self.value_of(term)?)
+        self.short_time(term).or_else(|| self.to_time(self.any_of(term).as_ref()?))
     }
 
     #[inline(never)]
     fn compute(&self, term: &'a Term) -> Option<Value<'a>> {
         match term {
             Term::Part(subject) => self.part(subject),
-            Term::Number(n) => Some(Value::Number(**n)),
+            Term::Number(n, _) => Some(Value::Number(**n)),
             Term::Literal(Literal::Null) => None,
             Term::Literal(Literal::Bool(b)) => Some(Value::Bool(*b)),
             Term::Literal(Literal::Number(digits)) => Some(Value::Json(digits)),
@@ -112,7 +123,7 @@ impl<'a> Facts<'a> {
     #[inline(never)]
     fn part(&self, subject: &Subject) -> Option<Value<'a>> {
         match subject {
-            Subject::Field(path) if self.scratch.slots[*path].end == 0 => None,
+            Subject::Field(path) if !self.has(*path) => None,
             Subject::Field(_) => self.scratch.fail("a path matches several fields; split the array first"),
             Subject::Value => self.record.value().map(Value::Bytes),
             Subject::Key => self.record.key().map(Value::Bytes),
@@ -127,7 +138,7 @@ impl<'a> Facts<'a> {
     fn calculate(&self, first: &'a Term, steps: &'a [(Operator, Term)]) -> Option<Decimal> {
         let mut result = self.number_of(first)?;
         for (operator, term) in steps {
-            let operand = if let Term::Number(n) = term { **n } else { self.number_of(term)? };
+            let operand = if let Term::Number(n, _) = term { **n } else { self.number_of(term)? };
             let next = match operator {
                 Operator::Add => result.plus(operand),
                 Operator::Subtract => result.plus(operand.negated()),
@@ -139,42 +150,5 @@ impl<'a> Facts<'a> {
             result = next.or_else(|| self.scratch.fail(OUT_OF_RANGE))?;
         }
         Some(result)
-    }
-
-    /// Null passes only the test for the literal null.
-    #[inline(never)]
-    pub(crate) fn relates(&self, c: &'a Comparison) -> Option<bool> {
-        let Some(left) = &self.value_of(&c.left) else {
-            let is_null = |term: &Term| matches!(term, Term::Literal(Literal::Null));
-            return Some(matches!(&c.relation, Relation::In(list) if list.iter().any(is_null)));
-        };
-        let only_text = |value: &Value<'a>| value.is_text().then(|| self.to_text(value))?;
-        let text = |term| only_text(&self.any_of(term)?);
-        Some(match (&c.relation, left) {
-            (Relation::In(list), _) => {
-                list.iter().any(|term| self.any_of(term).is_some_and(|v| self.equal(left, &v) == Some(true)))
-            }
-            (Relation::Compare(wanted, right), _) => {
-                let order = self.order(left, &self.any_of(right)?)?;
-                wanted[0] == order || wanted[wanted.len() - 1] == order
-            }
-            (Relation::Contains(right), Value::Json(array @ [b'[', ..])) => self.has_element(array, right),
-            (Relation::Contains(right), _) => json::contains(only_text(left)?, text(right)?),
-            (Relation::StartsWith(right), _) => only_text(left)?.starts_with(text(right)?),
-            (Relation::EndsWith(right), _) => only_text(left)?.ends_with(text(right)?),
-            (Relation::Matches(pattern), _) => pattern.is_match(&String::from_utf8_lossy(only_text(left)?)),
-        })
-    }
-
-    #[inline(never)]
-    fn has_element(&self, array: &'a [u8], term: &'a Term) -> bool {
-        let (wanted, mut found) = (self.any_of(term), false);
-        let valid = elements(array, |at| {
-            found |= match (Value::of_json(&array[at]), &wanted) {
-                (Some(element), Some(wanted)) => self.equal(&element, wanted) == Some(true),
-                (element, _) => element.is_none() && matches!(term, Term::Literal(Literal::Null)),
-            }
-        });
-        valid.is_ok() && found
     }
 }

@@ -56,6 +56,13 @@ pub fn count(text: &[u8], part: &[u8]) -> i64 {
     pieces - 1
 }
 
+/// The text of valid JSON that is a string without escapes.
+#[inline(always)]
+pub fn unescaped(json: &[u8]) -> Option<&[u8]> {
+    let [b'"', inner @ .., _] = json else { return None };
+    (find(inner, 0, [only(b'\\')]) == inner.len()).then_some(inner)
+}
+
 #[inline(never)]
 pub fn is_ascii(text: &[u8]) -> bool {
     find(text, 0, [(0x80, 0xff)]) == text.len()

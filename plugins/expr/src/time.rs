@@ -1,13 +1,14 @@
 //! Reads and writes times, which are milliseconds since 1970 in UTC.
 
 use json::digits;
+use std::cell::{Cell, Ref, RefCell};
 
 pub const DAY: i64 = 86_400_000;
 
 /// The years 1 to 9999.
 pub const RANGE: std::ops::Range<i64> = -719_162 * DAY..2_932_897 * DAY;
 
-pub const RFC_3339: &[u8] = b"%Y-%m-%dT%H:%M:%S.%fZ";
+const RFC_3339: &[u8] = b"%Y-%m-%dT%H:%M:%S.%fZ";
 
 const MONTHS: &[u8] = b"JanFebMarAprMayJunJulAugSepOctNovDec";
 
@@ -62,8 +63,41 @@ pub fn check_format(format: &[u8], parses: bool) -> Result<(), &'static str> {
     }
 }
 
-/// The time must be in `RANGE`, and the format checked.
-pub fn write(time: i64, format: &[u8], to: &mut Vec<u8>) {
+/// A checked format for writing. It keeps its last result, which the next record usually shares.
+pub struct Format {
+    directives: Vec<u8>,
+    /// The milliseconds during which a result stays the same.
+    period: i64,
+    /// The start of the period of `last`.
+    start: Cell<i64>,
+    last: RefCell<Vec<u8>>,
+}
+
+impl Format {
+    /// The default is RFC 3339.
+    pub fn new(directives: Option<Vec<u8>>) -> Self {
+        let directives = directives.unwrap_or(RFC_3339.into());
+        let periods = [(b"%f", 1), (b"%S", 1000), (b"%M", 60_000), (b"%H", 3_600_000)];
+        let finest = periods.into_iter().find(|(directive, _)| json::contains(&directives, *directive));
+        let period = finest.map_or(DAY, |(_, period)| period);
+        Format { directives, period, start: RANGE.end.into(), last: RefCell::default() }
+    }
+
+    /// The time must be in `RANGE`.
+    #[inline(always)]
+    pub fn text(&self, time: i64) -> Ref<'_, Vec<u8>> {
+        if !(0..self.period).contains(&(time - self.start.get())) {
+            self.start.set(time - time.rem_euclid(self.period));
+            write(time, &self.directives, &mut self.last.borrow_mut());
+        }
+        self.last.borrow()
+    }
+}
+
+/// Replaces the content of `to`.
+#[inline(never)]
+fn write(time: i64, format: &[u8], to: &mut Vec<u8>) {
+    to.clear();
     let (date, clock) = (Date::of(time), time.rem_euclid(DAY) as u32);
     let mut format = format.iter();
     while let Some(&c) = format.next() {

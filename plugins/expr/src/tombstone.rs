@@ -34,7 +34,7 @@ impl Conditions {
     #[inline(never)]
     pub fn for_tombstone(&mut self, index: usize, r: &Record) -> Truth {
         self.scope.scratch.begin(&[]);
-        evaluate(&self.all[index], &Facts { record: r, value: &[], found: &[], scratch: &self.scope.scratch })
+        evaluate(&self.all[index], &Facts::new(r, &[], &[], &self.scope.scratch))
     }
 }
 

@@ -2,17 +2,13 @@
 
 use crate::decimal::Decimal;
 use crate::scope::{Expression, Facts};
-use crate::term::Term;
 use crate::{text, time};
-use json::{compare_numbers, is_number, plain_value, quote, respelled, unquote};
+use json::{compare_numbers, is_number, plain_value, respelled, unquote};
 use std::cmp::Ordering;
-use wasmill::bytes::{equal, find, only, Class};
+use wasmill::bytes::equal;
 
 pub const OUT_OF_RANGE: &str = "a number has more than 20 digits before its point";
 pub const NOT_A_TIME: &str = "a time is neither Unix milliseconds nor RFC 3339 text in the years 1 to 9999";
-
-/// The bytes of a text that need an escape in JSON, or a check that they are UTF-8.
-const NOT_PLAIN: Class<4> = [(0, 0x1f), only(b'"'), only(b'\\'), (0x80, 0xff)];
 
 #[derive(Clone, Copy)]
 pub(crate) enum Value<'a> {
@@ -82,8 +78,9 @@ impl<'a> Facts<'a> {
     pub(crate) fn to_text(&self, value: &Value<'a>) -> Option<&'a [u8]> {
         match *value {
             Value::Text(text) | Value::Bytes(text) => Some(text),
-            Value::Json([b'"', inner @ .., _]) if find(inner, 0, [only(b'\\')]) == inner.len() => Some(inner),
-            Value::Json(json @ [b'"', ..]) => self.scratch.written(|to| unquote(json, to)),
+            Value::Json(json @ [b'"', ..]) => {
+                text::unescaped(json).or_else(|| self.scratch.written(|to| unquote(json, to)))
+            }
             Value::Json([b'{' | b'[', ..]) => {
                 self.scratch.fail("an object or array is not text; convert it with string()")
             }
@@ -94,6 +91,9 @@ impl<'a> Facts<'a> {
     }
 
     pub(crate) fn to_unicode(&self, text: &'a [u8]) -> Option<&'a str> {
+        if text::is_ascii(text) {
+            return Some(unsafe { std::str::from_utf8_unchecked(text) }); // ASCII is UTF-8
+        }
         std::str::from_utf8(text).ok().or_else(|| self.scratch.fail("a text is not UTF-8"))
     }
 
@@ -135,40 +135,8 @@ impl<'a> Facts<'a> {
         })
     }
 
-    fn checked<T>(&self, result: T) -> Result<T, &'static str> {
+    pub(crate) fn checked<T>(&self, result: T) -> Result<T, &'static str> {
         self.scratch.fault.get().map_or(Ok(result), Err)
-    }
-
-    /// Appends the result of an expression as JSON, and reports whether it is not null.
-    #[inline(always)]
-    pub fn write(&self, e: &'a Expression, to: &mut Vec<u8>) -> Result<bool, &'static str> {
-        let term = if let Term::If(cases) = &e.term { self.choose(cases) } else { Some(&e.term) };
-        let value = term.and_then(|term| self.value_of(term));
-        match &value {
-            None => to.extend_from_slice(b"null"),
-            Some(Value::Json(json)) => to.extend_from_slice(json),
-            Some(value) => self.write_computed(value, to),
-        }
-        self.checked(value.is_some())
-    }
-
-    #[inline(never)]
-    fn write_computed(&self, value: &Value<'a>, to: &mut Vec<u8>) {
-        match *value {
-            Value::Bool(b) => to.extend_from_slice(if b { b"true" } else { b"false" }),
-            Value::Number(n) => n.write(to),
-            Value::Json(json) => to.extend_from_slice(json),
-            Value::Text(text) | Value::Bytes(text) if find(text, 0, NOT_PLAIN) == text.len() => {
-                to.push(b'"');
-                to.extend_from_slice(text);
-                to.push(b'"');
-            }
-            Value::Text(text) | Value::Bytes(text) => {
-                if text::is_ascii(text) || self.to_unicode(text).is_some() {
-                    quote(text, to);
-                }
-            }
-        }
     }
 
     /// The result of an expression as text.

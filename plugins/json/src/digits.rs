@@ -105,9 +105,7 @@ pub fn write_padded(n: u64, width: usize, to: &mut Vec<u8>) {
 
 #[inline(always)]
 fn write_last(digits: u64, count: usize, to: &mut Vec<u8>) {
-    let start = to.len();
-    to.extend_from_slice(&(digits >> (64 - 8 * count) | ZEROS).to_le_bytes());
-    to.truncate(start + count);
+    crate::append_start(&(digits >> (64 - 8 * count) | ZEROS).to_le_bytes(), count, to);
 }
 
 /// Writes `whole + fraction / unit` without trailing zeros. `unit` is a power of ten, up to 1e18.

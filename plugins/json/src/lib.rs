@@ -1,8 +1,11 @@
 //! What the plugins for JSON have in common: how they read their configuration, and name parts of records.
 
+mod append;
 mod binary;
 mod cache;
 mod compact;
+#[cfg(target_arch = "wasm32")]
+mod compare;
 mod connect;
 mod counters;
 pub mod digits;
@@ -15,6 +18,7 @@ mod number;
 mod plain;
 mod settings;
 
+pub use append::{append, append_range, append_start, assign};
 pub use binary::{binary_reason, is_binary, is_framed};
 pub use cache::{Cache, Missing};
 pub use compact::compact;

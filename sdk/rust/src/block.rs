@@ -45,6 +45,15 @@ mod imp {
             u8x16_bitmask(u8x16_eq(self.0, other.0)).into()
         }
 
+        /// Whether four bytes begin at one of 32 places.
+        #[inline(always)]
+        pub fn has_four(bytes: &[u8; 35], part: [u8; 4]) -> bool {
+            let wanted = u32x4_splat(u32::from_le_bytes(part));
+            let at = |start: usize| u32x4_eq(Self::load_in_order(&bytes[start..], 0).0, wanted);
+            let from = |start: usize| v128_or(v128_or(at(start + 3), at(start + 2)), v128_or(at(start + 1), at(start)));
+            u8x16_bitmask(v128_or(from(16), from(0))) != 0
+        }
+
         #[inline(always)]
         pub fn matches_four<const N: usize>(bytes: &[u8; 64], class: Class<N>) -> u64 {
             let quarter = |index| Self::load_in_order(bytes, index).lanes(class);
@@ -85,6 +94,10 @@ mod imp {
 
         pub fn equal(self, other: Self) -> u32 {
             self.0.iter().zip(other.0).rev().fold(0, |bits, (&a, b)| bits << 1 | u32::from(a == b))
+        }
+
+        pub fn has_four(bytes: &[u8; 35], part: [u8; 4]) -> bool {
+            bytes.windows(4).any(|window| window == part)
         }
 
         pub fn matches_four<const N: usize>(bytes: &[u8; 64], class: Class<N>) -> u64 {

@@ -45,13 +45,16 @@ pub fn delete(key: &[u8]) {
 pub fn range<'a>(from: &[u8], to: &'a [u8]) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> + 'a {
     let (mut from, mut entry) = (from.to_vec(), Vec::with_capacity(RANGE_BUFFER));
     core::iter::from_fn(move || {
-        if !fill(&mut entry, |buf| host::range(&from, to, buf)) {
-            return None;
-        }
-        let (key, value) = entry[4..].split_at(crate::batch::u32_at(&entry, 0) as usize);
+        let (key, value) = first(&from, to, &mut entry)?;
         from = [key, &[0]].concat();
         Some((key.to_vec(), value.to_vec()))
     })
+}
+
+/// The first entry of `range`, in a reused buffer. An entry that exceeds its capacity takes a second call to the broker.
+pub fn first<'a>(from: &[u8], to: &[u8], buffer: &'a mut Vec<u8>) -> Option<(&'a [u8], &'a [u8])> {
+    fill(buffer, |buf| host::range(from, to, buf))
+        .then(|| buffer[4..].split_at(crate::batch::u32_at(buffer, 0) as usize))
 }
 
 /// Stream time: the greatest timestamp that the stage has processed in this partition, including the current record's.

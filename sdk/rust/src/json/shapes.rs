@@ -55,19 +55,25 @@ impl Step {
     }
 }
 
-/// A position in all texts of a shape.
-#[derive(Clone, Copy)]
-struct Anchor {
-    step: usize,
-    offset: usize,
-}
+/// A position in all texts of a shape: the index of a step times `OFFSETS`, plus an offset in its literal.
+type Anchor = u16;
+const OFFSETS: usize = 2 * BEFORE;
 
-/// A `Found` in all texts of a shape.
-struct Field {
-    path: usize,
-    key: Anchor,
-    start: Anchor,
-    end: Anchor,
+/// A `Found` in all texts of a shape: its path, and the anchors of its key, start and end. One load reads all four.
+#[derive(Clone, Copy)]
+struct Field(u64);
+
+impl Field {
+    fn new(parts: [u16; 4]) -> Self {
+        Field(parts.iter().rev().fold(0, |all, &part| all << 16 | u64::from(part)))
+    }
+
+    #[inline(always)]
+    fn place(self, steps: &[Step]) -> Found {
+        let part = |n: u32| usize::from((self.0 >> (16 * n)) as u16);
+        let place = |n| steps[part(n) / OFFSETS].start + part(n) % OFFSETS;
+        Found { path: part(0), key: place(1), start: place(2), end: place(3) }
+    }
 }
 
 /// The known shapes and the result of one kind of search for each.
@@ -92,17 +98,15 @@ impl Shapes {
         padded[BEFORE..][..text.len()].copy_from_slice(text);
         padded[BEFORE + text.len()] = 0;
         let Some(fields) = self.results.get(follow(&mut self.steps, padded, text)) else { return false };
-        let place = |a: Anchor| self.steps[a.step].start + a.offset;
-        for f in fields {
-            found.push(Found { path: f.path, key: place(f.key), start: place(f.start), end: place(f.end) });
-        }
+        let steps = &self.steps[..];
+        found.extend(fields.iter().map(move |field| field.place(steps)));
         true
     }
 
     /// Adds the shape of a valid text and its result, if there is room.
     #[inline(never)]
     pub fn learn(&mut self, text: &[u8], found: &[Found]) {
-        if self.full {
+        if self.full || found.iter().any(|f| f.path > u16::MAX.into()) {
             return;
         }
         let steps = split(text, MAX_STEPS - self.steps.len());
@@ -116,9 +120,9 @@ impl Shapes {
         }
         let anchor = |at: usize| {
             let step = trail[trail.partition_point(|&n| self.steps[n].start <= at) - 1];
-            Anchor { step, offset: at - self.steps[step].start }
+            (step * OFFSETS + at - self.steps[step].start) as Anchor
         };
-        let field = |f: &Found| Field { path: f.path, key: anchor(f.key), start: anchor(f.start), end: anchor(f.end) };
+        let field = |f: &Found| Field::new([f.path as u16, anchor(f.key), anchor(f.start), anchor(f.end)]);
         self.results.push(found.iter().map(field).collect());
         self.fields += found.len();
         self.steps[trail[trail.len() - 1]].result = self.results.len() - 1;

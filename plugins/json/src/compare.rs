@@ -1,0 +1,23 @@
+//! Replaces the toolchain's `memcmp`, which compares slices one byte at a time, with a bounds check and a charge of fuel for each.
+
+/// # Safety
+/// Both pointers must be valid for reads of `length` bytes.
+#[no_mangle]
+unsafe extern "C" fn memcmp(a: *const u8, b: *const u8, length: usize) -> i32 {
+    let mut at = 0;
+    while at < length {
+        let (x, y) = if length >= 8 {
+            let from = at.min(length - 8); // the last word overlaps bytes that are equal
+            at += 8;
+            (a.add(from).cast::<u64>().read_unaligned(), b.add(from).cast::<u64>().read_unaligned())
+        } else {
+            at += 1;
+            (a.add(at - 1).read().into(), b.add(at - 1).read().into())
+        };
+        if x != y {
+            let shift = (x ^ y).trailing_zeros() & !7;
+            return i32::from((x >> shift) as u8) - i32::from((y >> shift) as u8);
+        }
+    }
+    0
+}
