@@ -2,12 +2,15 @@ package state
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/binary"
+	"slices"
 
 	"github.com/RaduBerinde/btreemap"
 )
 
 // sortedBytes is about the memory that an index takes for an entry. Ascending keys leave its nodes half empty.
-const sortedBytes = 64
+const sortedBytes = 80
 
 // order serves the scans of one kind of keys. It has the changed entries with values, and in a complete table also the unchanged
 // ones. They are sorted only when a scan needs them.
@@ -56,28 +59,86 @@ type index interface {
 	// add does not copy the key.
 	add(key []byte, id entryID)
 	remove(key []byte)
-	// first returns the first entry with from <= key < to whose value is accepted, or 0.
+	// first returns the first entry with from <= key < to whose value is accepted, or 0. It searches only the stage of from.
 	first(entries *entrySet, from, to []byte, accept func(value []byte) bool) entryID
 	len() int
 	clear()
 }
 
-type treeIndex struct {
-	tree *btreemap.BTreeMap[[]byte, entryID]
+// sortKey is a key without its stage and kind. head has its first bytes, such as a timer's time, so that most comparisons do not
+// read the arena.
+type sortKey struct {
+	head uint64
+	rest []byte
 }
 
-func newIndex() index { return treeIndex{btreemap.New[[]byte, entryID](16, bytes.Compare)} }
-
-func (i treeIndex) add(key []byte, id entryID) { i.tree.ReplaceOrInsert(key, id) }
-func (i treeIndex) remove(key []byte)          { i.tree.Delete(key) }
-func (i treeIndex) len() int                   { return i.tree.Len() }
-func (i treeIndex) clear()                     { i.tree.Clear(false) }
-
-func (i treeIndex) first(entries *entrySet, from, to []byte, accept func(value []byte) bool) entryID {
-	for _, id := range i.tree.Ascend(btreemap.GE(from), btreemap.LT(to)) {
-		if accept(entries.bytes(entries.at(id).value)) {
-			return id
-		}
+func compareKeys(a, b sortKey) int {
+	if a.head != b.head {
+		return cmp.Compare(a.head, b.head)
 	}
-	return 0
+	return bytes.Compare(a.rest, b.rest)
+}
+
+type stageTree struct {
+	prefix []byte
+	tree   *btreemap.BTreeMap[sortKey, entryID]
+}
+
+// treeIndex has a tree for each stage, so that a stage's next timer is the first entry of a tree.
+type treeIndex struct{ stages []stageTree }
+
+func newIndex() index { return new(treeIndex) }
+
+func (i *treeIndex) locate(key []byte) (*btreemap.BTreeMap[sortKey, entryID], sortKey) {
+	at := slices.IndexFunc(i.stages, func(s stageTree) bool { return bytes.HasPrefix(key, s.prefix) })
+	if at < 0 {
+		stage, kind, _ := split(key)
+		at = len(i.stages)
+		i.stages = append(i.stages, stageTree{[]byte(prefixOf(string(stage), kind)), btreemap.New[sortKey, entryID](16, compareKeys)})
+	}
+	var head [8]byte
+	rest := key[len(i.stages[at].prefix):]
+	copy(head[:], rest)
+	return i.stages[at].tree, sortKey{binary.BigEndian.Uint64(head[:]), rest}
+}
+
+func (i *treeIndex) add(key []byte, id entryID) {
+	tree, k := i.locate(key)
+	tree.ReplaceOrInsert(k, id)
+}
+
+func (i *treeIndex) remove(key []byte) {
+	tree, k := i.locate(key)
+	if least, _, _ := tree.Min(); compareKeys(least, k) == 0 {
+		tree.DeleteMin()
+	} else {
+		tree.Delete(k)
+	}
+}
+
+func (i *treeIndex) len() (n int) {
+	for _, s := range i.stages {
+		n += s.tree.Len()
+	}
+	return n
+}
+
+func (i *treeIndex) clear() { i.stages = nil }
+
+func (i *treeIndex) first(entries *entrySet, from, to []byte, accept func(value []byte) bool) (found entryID) {
+	passes := func(_ sortKey, id entryID) bool {
+		e := entries.at(id)
+		if bytes.Compare(entries.bytes(e.key), to) >= 0 {
+			return false
+		}
+		if accept(entries.bytes(e.value)) {
+			found = id
+		}
+		return found == 0
+	}
+	tree, start := i.locate(from)
+	if least, id, ok := tree.Min(); ok && (compareKeys(least, start) < 0 || passes(least, id)) {
+		tree.AscendFunc(btreemap.GE(start), btreemap.Max[sortKey](), passes)
+	}
+	return found
 }

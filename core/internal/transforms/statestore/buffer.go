@@ -82,7 +82,7 @@ func byKey(a, b change) int { return bytes.Compare(a.key, b.key) }
 // merge sorts further changes, and merges them with the runs that are not much larger, or with all if the buffer would
 // exceed a limit. It also returns the other runs. A deletion is kept only if one of those or the database may have its key.
 func (b buffer) merge(changes []change, limit int64, mayBeStored func(key []byte) bool) (older buffer, merged []change, full bool) {
-	slices.SortFunc(changes, byKey)
+	changes = sorted(changes)
 	n, count, size := len(b), len(changes), sizeOf(changes)
 	for full = b.bytes()+size > limit; n > 0 && (full || b[n-1].size <= 2*size); n-- {
 		size, count = size+b[n-1].size, count+len(b[n-1].changes)
