@@ -25,7 +25,7 @@ import (
 // Each checkpoint looks for expired values among sweepFactor stored entries per change, and sweepLeast more.
 const sweepFactor, sweepLeast = 2, 100
 
-// idleAfter is how long a source must be without records before an early checkpoint is written.
+// idleAfter is how long a source must be without records before the position is saved early.
 const idleAfter = 50 * time.Millisecond
 
 // saveInterval grows with the number of changed keys, because most keys of windows and joins change again or disappear
@@ -234,11 +234,11 @@ func (t *task) appendCheckpoint(ctx context.Context, data []byte, next int64) er
 	return log.Sync(ctx)
 }
 
-// moreArrives waits briefly for records if a checkpoint would be written now. A task that keeps up with a busy source
-// would otherwise write one, with most changes in it, each time it reaches the end.
+// moreArrives waits briefly for records if the position would be saved now. A task that keeps up with a busy source
+// would otherwise sync its position, and a checkpoint with most changes in it, each time it reaches the end.
 func (t *task) moreArrives(ctx context.Context) bool {
 	next := t.next.Load()
-	if t.table == nil || t.table.Changed() == 0 || next <= t.saved {
+	if t.table != nil && t.table.Changed() == 0 || next <= t.saved {
 		return false
 	}
 	select {

@@ -90,6 +90,7 @@ type task struct {
 	strays       strayCheck
 	backlog      backlogCheck
 	backpressure backpressure
+	linger       linger
 	refused      bool // Options.Write has appended nothing of the last stretch
 }
 
@@ -219,6 +220,7 @@ func (t *task) attempt(ctx context.Context) error {
 				return err
 			}
 		}
+		t.linger.wait(ctx)
 	}
 	return ctx.Err()
 }
@@ -340,8 +342,12 @@ func (t *task) advance(ctx context.Context) (moved bool, err error) {
 	}
 	*buf = f.Batches
 	t.gate.alignment.read += len(f.Batches)
+	begin, started := next, time.Now()
 	if next, err = t.derive(ctx, f); err != nil {
 		return false, err
+	}
+	if t.meta.Step != nil && !t.meta.IsTail() {
+		t.linger.note(f, begin, next, started)
 	}
 	t.book.noteCounters(t.pipeline, t.table)
 	t.next.Store(next)

@@ -1,0 +1,42 @@
+package derive
+
+import (
+	"context"
+	"time"
+
+	"github.com/wasmill/wasmill/core/partition"
+)
+
+const (
+	// maxLinger is the longest time for which a head lets records accumulate.
+	maxLinger = 50 * time.Millisecond
+	// A head lingers after lingerAfter stretches in a row, each within maxLinger of the last, and each with lingerRecords.
+	lingerAfter, lingerRecords = 4, 16
+)
+
+// linger makes the stretches of a head larger while it keeps up with a busy source. Each stretch appends to every partition of
+// the shuffle topic, and each append costs a sync and a stretch of the tail. Backlogs, single batches and slow sources do not wait.
+type linger struct {
+	busy  int       // stretches in a row
+	until time.Time // when the next stretch may begin
+}
+
+// note follows a stretch from offset begin to next.
+func (l *linger) note(f partition.Fetched, begin, next int64, started time.Time) {
+	if next-begin < lingerRecords || started.Sub(l.until) > maxLinger {
+		l.busy = 0
+	}
+	l.busy, l.until = l.busy+1, started
+	if l.busy > lingerAfter && next >= f.HighWatermark {
+		l.until = started.Add(maxLinger * time.Duration(max(stretchBytes-len(f.Batches), 0)) / stretchBytes)
+	}
+}
+
+func (l *linger) wait(ctx context.Context) {
+	if rest := time.Until(l.until); rest > 0 {
+		select {
+		case <-time.After(rest):
+		case <-ctx.Done():
+		}
+	}
+}
