@@ -41,7 +41,7 @@ func (s *stretch) leave(l *pipeline.Leaving) error {
 // outputPartition keeps records in the partition of their number when the output has as many as the
 // source, so that order per key survives; else the key decides, as it does for a record with a new key,
 // after rekey, and with several inputs.
-func (s *stretch) outputPartition(e pipeline.Emitted) int32 {
+func (s *stretch) outputPartition(e *pipeline.Emitted) int32 {
 	sources := s.plan.Sources
 	if by := s.through.Partitioning(); s.meta.IsTail() && !by.ByPartition && !by.ForeignKeys {
 		return tail{s}.partition(e)

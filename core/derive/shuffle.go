@@ -80,12 +80,11 @@ func (h head) forward(parts []pipeline.Emitted, offset int64, before account.Par
 			before = before.With(account.Partial{Outcome: pipeline.OutcomeStored})
 		}
 	}
-	for i, e := range parts {
-		envelope := shuffle.Envelope{
-			Head: h.through.Partitioning().Head, Input: inputOf(h.meta), Partition: h.number, Offset: offset, Sources: h.plan.Sources,
-			Rekeyed: !e.Intact && !sameKey(e.Key, h.source[e.Source].Key),
-			Counted: e.Partition != parts[0].Partition, More: i < last[e.Partition], Before: before.Byte(),
-		}
+	envelope := shuffle.Envelope{Head: h.through.Partitioning().Head, Input: inputOf(h.meta), Partition: h.number, Offset: offset, Sources: h.plan.Sources}
+	for i := range parts {
+		e := &parts[i]
+		envelope.Rekeyed = !e.Intact && !sameKey(e.Key, h.source[e.Source].Key)
+		envelope.Counted, envelope.More, envelope.Before = e.Partition != parts[0].Partition, last != nil && i < last[e.Partition], before.Byte()
 		if envelope.Counted {
 			envelope.Before = account.Partial{Discarded: before.Discarded}.Byte()
 		}
@@ -93,7 +92,7 @@ func (h head) forward(parts []pipeline.Emitted, offset int64, before account.Par
 		h.wrappedKey = envelope.Wrap(h.wrappedKey[:0], e.Key)
 		wrapped.Key = h.wrappedKey
 		h.backpressure.note(record.SizeAlone(&wrapped) - record.HeaderSize)
-		if err := h.outputs.Add(h.output.Name, e.Partition, wrapped, int(offset)); err != nil {
+		if err := h.outputs.AddRef(h.output.Name, e.Partition, &wrapped, int(offset)); err != nil {
 			return err
 		}
 	}
@@ -121,14 +120,14 @@ func (t tail) unwrap(x *transform.Transformer, batch record.Batch) (ok bool, err
 		return t.through.Version() == t.plan.Version, nil
 	}
 	records := x.All()
+	t.envelopes = slices.Grow(t.envelopes, len(records))[:len(records)]
 	for i := range records {
-		var e shuffle.Envelope
-		if e, records[i].Key, err = shuffle.Unwrap(records[i].Key); err != nil {
+		e := &t.envelopes[i]
+		if records[i].Key, err = e.Unwrap(records[i].Key); err != nil {
 			return false, err
 		} else if e.Input >= max(len(t.meta.Inputs), 1) {
 			return false, shuffle.ErrFormat
 		}
-		t.envelopes = append(t.envelopes, e)
 	}
 	if ok = len(records) == 0 || t.envelopes[0].Head == t.through.Partitioning().Head; !ok && batch.BaseOffset() <= t.begin {
 		return false, unknownHead(t.envelopes[0].Head)
@@ -200,7 +199,7 @@ func (t tail) relabel(l *pipeline.Leaving) {
 
 // partition returns the output partition of a result. Records keep their places as they would without the repartitioning, unless
 // they are totals, or rows that it puts in order.
-func (t tail) partition(e pipeline.Emitted) int32 {
+func (t tail) partition(e *pipeline.Emitted) int32 {
 	by := t.through.Partitioning()
 	from, ok := t.envelope(e.Source)
 	if e.Key != nil {
@@ -255,7 +254,8 @@ func (r *shuffleReader) firstHead(ctx context.Context, f partition.Fetched) (uin
 	if len(x.All()) == 0 {
 		return 0, nil
 	}
-	e, _, err := shuffle.Unwrap(x.All()[0].Key)
+	var e shuffle.Envelope
+	_, err = e.Unwrap(x.All()[0].Key)
 	return e.Head, err
 }
 

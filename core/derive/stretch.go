@@ -191,9 +191,14 @@ func (s *stretch) large() bool {
 // stretch fails in the end.
 func (s *stretch) skip(ctx context.Context, to transform.Topic) func(number int32, index int) (bool, error) {
 	reached := map[int32]int64{}
+	last, next := int32(-1), int64(0) // most records go where the previous one did
 	const unreachable = int64(1<<63 - 1)
 	return func(number int32, sourceOffset int) (bool, error) {
-		next, known := reached[number]
+		known := number == last
+		if !known {
+			last = number
+			next, known = reached[number]
+		}
 		if !known {
 			var err error
 			if next, err = s.reached(ctx, to, number); err != nil {
@@ -338,7 +343,7 @@ func (s *stretch) take(x *transform.Transformer, base, behind int64) (next int64
 	// In source order, because a stage may also route to the output.
 	for own, routed := x.Result.Own, x.Result.Routed; len(own)+len(routed) > 0 && err == nil; {
 		if len(routed) == 0 || len(own) > 0 && own[0].Source <= routed[0].Source {
-			e, parts := own[0], 1
+			e, parts := &own[0], 1
 			if !s.through.Partitioning().Shuffles() {
 				err = s.add(s.output.Name, s.outputPartition(e), e, offsetOf(e.Source), next)
 			} else if first <= e.Source && e.Source < end {
@@ -350,7 +355,7 @@ func (s *stretch) take(x *transform.Transformer, base, behind int64) (next int64
 			}
 			own = own[parts:]
 		} else {
-			err = s.add(routed[0].Topic, routed[0].Partition, routed[0], offsetOf(routed[0].Source), next)
+			err = s.add(routed[0].Topic, routed[0].Partition, &routed[0], offsetOf(routed[0].Source), next)
 			routed = routed[1:]
 		}
 	}
@@ -379,11 +384,11 @@ func (s *stretch) useTopics(routed []pipeline.Emitted, offsetOf func(source int)
 }
 
 // add takes a result of a record into the stretch, unless the record lies outside of it.
-func (s *stretch) add(topicName string, number int32, e pipeline.Emitted, sourceOffset, next int64) error {
+func (s *stretch) add(topicName string, number int32, e *pipeline.Emitted, sourceOffset, next int64) error {
 	if sourceOffset < s.begin || sourceOffset >= next {
 		return nil
 	}
-	return s.outputs.Add(topicName, number, *e.Record, int(sourceOffset))
+	return s.outputs.AddRef(topicName, number, e.Record, int(sourceOffset))
 }
 
 // before is what was fetched of the records before a source offset.

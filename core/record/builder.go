@@ -90,7 +90,10 @@ func (w *Builder) resetLike(b Batch) {
 }
 
 // Append adds a copy of r. A record that cannot be added makes Build fail.
-func (w *Builder) Append(r Record) {
+func (w *Builder) Append(r Record) { w.AppendRef(&r) }
+
+// AppendRef is Append without a copy of the argument, which takes as long as encoding a small record.
+func (w *Builder) AppendRef(r *Record) {
 	w.start()
 	delta := int32(w.nextDelta)
 	if w.keepDeltas {
@@ -100,12 +103,12 @@ func (w *Builder) Append(r Record) {
 		w.baseTimestamp, w.baseIsSet = r.Timestamp, true
 	}
 	timestampDelta := r.Timestamp - w.baseTimestamp
-	body := recordBodySize(&r, delta, timestampDelta)
+	body := recordBodySize(r, delta, timestampDelta)
 	if !w.admit(delta, body) {
 		return
 	}
-	w.batch = appendRecord(w.batch, &r, delta, timestampDelta, body)
-	w.added(delta, &r)
+	w.batch = appendRecord(w.batch, r, delta, timestampDelta, body)
+	w.added(delta, r)
 }
 
 // Replace begins a batch that replaces d: same codec, flags, producer, base offset, leader epoch, base
@@ -137,7 +140,7 @@ func (w *Builder) ReplaceSpan(d *Decoded, first, last int32) {
 func (w *Builder) AppendFrom(d *Decoded, from, to int) {
 	if d.batch == nil || w.first > 0 { // the encoded bytes have another delta
 		for i := from; i < to; i++ {
-			w.Append(d.Records[i])
+			w.AppendRef(&d.Records[i])
 		}
 		return
 	}

@@ -107,12 +107,17 @@ func (o *Outputs) BeginRun() { clear(o.rerouted) }
 // Add puts a record, number index of the request or the source, into its destination's batch. The record is
 // copied.
 func (o *Outputs) Add(topicName string, number int32, r record.Record, index int) error {
+	return o.AddRef(topicName, number, &r, index)
+}
+
+// AddRef is Add without a copy of the argument; see record.Builder.AppendRef.
+func (o *Outputs) AddRef(topicName string, number int32, r *record.Record, index int) error {
 	p, err := o.partitioner(topicName)
 	if err != nil {
 		return err
 	}
 	p.SetCodec(o.codec)
-	return p.Add(r, number, index)
+	return p.add(r, number, index)
 }
 
 // Held is the memory that the records take that were added.

@@ -158,19 +158,23 @@ const maxDeltas = 16
 // Add puts a record, number index of the request, into its partition's batch. MESSAGE_TOO_LARGE is for a record that
 // does not even fit into one of its own; compressed, if that is how it came.
 func (p *Partitioner) Add(r record.Record, number int32, index int) error {
+	return p.add(&r, number, index)
+}
+
+func (p *Partitioner) add(r *record.Record, number int32, index int) error {
 	if number == AnyPartition {
 		number = p.choose(r.Key)
 	}
-	if err := p.topic.Check(number); err != nil {
-		return err
+	if uint32(number) >= uint32(p.topic.Partitions) {
+		return p.topic.Check(number)
 	}
 	if p.options.Skip != nil {
 		if skip, err := p.options.Skip(number, index); skip || err != nil {
 			return err
 		}
 	}
-	size := record.SizeAlone(&r)
-	if err := limits.Check(&r); err != nil {
+	size := record.SizeAlone(r)
+	if err := limits.Check(r); err != nil {
 		return tooLarge(p.topic, index, err)
 	}
 	large := size > p.topic.MaxMessageBytes
@@ -178,7 +182,7 @@ func (p *Partitioner) Add(r record.Record, number int32, index int) error {
 		return tooLarge(p.topic, index, sizeError(size, p.topic))
 	}
 	o := p.part(number)
-	if len(o.index) > 0 && (o.codec != p.options.Codec || !p.takes(o, &r, size)) {
+	if len(o.index) > 0 && (o.codec != p.options.Codec || !p.takes(o, r, size)) {
 		if err := p.seal(o); err != nil {
 			return err
 		}
@@ -186,7 +190,7 @@ func (p *Partitioner) Add(r record.Record, number int32, index int) error {
 	if len(o.index) == 0 {
 		p.reset(o)
 	}
-	o.add(&r, index)
+	o.add(r, index)
 	o.most += size - record.HeaderSize + maxDeltas
 	p.taken += size
 	if large {
@@ -225,13 +229,16 @@ func (o *openBatch) bytes() int {
 }
 
 func (o *openBatch) add(r *record.Record, index int) {
+	if len(o.index) == cap(o.index) { // append would grow a long list in small steps
+		o.index = slices.Grow(o.index, len(o.index))
+	}
 	o.index = append(o.index, index)
 	o.headers += len(r.Headers)
 	if o.draft != nil {
 		o.draft.Append(*r)
 		return
 	}
-	o.builder.Append(*r)
+	o.builder.AppendRef(r)
 }
 
 // seal finishes an open batch. A batch of more than the limit is of one record, as takes sees to that.
@@ -308,8 +315,8 @@ func (p *Partitioner) split(ctx context.Context, budget *record.Budget, x *Trans
 		return p.addBatch(number, b)
 	}
 	p.SetCodec(x.decoded.Codec())
-	for i, r := range records {
-		if err := p.Add(r, AnyPartition, b.RequestIndex(i)); err != nil {
+	for i := range records {
+		if err := p.add(&records[i], AnyPartition, b.RequestIndex(i)); err != nil {
 			return err
 		}
 	}

@@ -270,7 +270,7 @@ func (x *Transformer) fill(l records) bool {
 	for i := 0; i < len(l.own); {
 		next := i + 1
 		if l.anew || !l.own[i].Intact {
-			w.Append(*l.own[i].Record)
+			w.AppendRef(l.own[i].Record)
 		} else {
 			from := l.own[i].Source
 			for next < len(l.own) && l.own[next].Intact && l.own[next].Source == from+next-i {

@@ -189,7 +189,7 @@ func (r *rewriting) take(x *Transformer, b *Batch) error {
 		if overtakes {
 			inserted = append(inserted, e)
 		} else if err == nil {
-			err = r.outputs.Add(e.Topic, e.Partition, *e.Record, b.RequestIndex(x.Place(e.Source)))
+			err = r.outputs.AddRef(e.Topic, e.Partition, e.Record, b.RequestIndex(x.Place(e.Source)))
 		}
 		if err != nil {
 			return err

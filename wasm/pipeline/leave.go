@@ -40,7 +40,7 @@ func (r *run) check(i int, group []abi.Action) (own *record.Record, why error) {
 				return nil, err
 			}
 		}
-		if err := r.mayLeave(i, rec, l); err != nil {
+		if err := r.mayLeave(i, rec, &l); err != nil {
 			return nil, err
 		}
 	}
@@ -64,11 +64,11 @@ func (r *run) asks(l *Leaving) bool {
 }
 
 // mayLeave asks whether rec, which comes of record i, may leave the pipeline as l says. rec may be changed.
-func (r *run) mayLeave(i int, rec *record.Record, l Leaving) error {
-	if r.aborted != nil || !r.asks(&l) {
+func (r *run) mayLeave(i int, rec *record.Record, l *Leaving) error {
+	if r.aborted != nil || !r.asks(l) {
 		return r.aborted
 	}
-	r.leaving = l
+	r.leaving = *l
 	r.leaving.Record, r.leaving.Source = rec, r.source(i)
 	return r.noteAbort(r.in.Leave(&r.leaving))
 }

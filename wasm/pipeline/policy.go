@@ -106,7 +106,7 @@ func (r *run) pause(i int, c cause) {
 func (r *run) skip(i int, c cause) {
 	rec := r.out.arena.Record(&r.from.records[i])
 	if r.last {
-		if err := r.mayLeave(i, rec, Leaving{Partition: abi.ByKey, Intact: r.isIntact(i)}); err != nil {
+		if err := r.mayLeave(i, rec, &Leaving{Partition: abi.ByKey, Intact: r.isIntact(i)}); err != nil {
 			c.message += " (and as it was before the stage: " + err.Error() + ")"
 			r.refuseRecord(i, c)
 			return
@@ -173,7 +173,7 @@ func (r *run) deadLetter(i int, c cause, topic string) bool {
 	if r.pipeline.place == abi.PlaceDerivation && !bytes.Equal(letter.Key, r.in.Records[source].Key) {
 		letter.Headers = append(letter.Headers, header(HeaderRekeyed, "true"))
 	}
-	if err := r.mayLeave(i, letter, Leaving{Topic: topic, Partition: abi.ByKey, DeadLetter: true}); err != nil {
+	if err := r.mayLeave(i, letter, &Leaving{Topic: topic, Partition: abi.ByKey, DeadLetter: true}); err != nil {
 		c.message += " (and the dead-letter topic: " + err.Error() + ")"
 		if (closing{r}).isWindowResult(i) {
 			c.limit, c.message = true, c.message+"; create or correct the dead-letter topic and resume the derivation"

@@ -227,7 +227,9 @@ func (r *run) process(a, b int, searching bool) error {
 
 func (r *run) noteSuccess() {
 	r.failed = 0
-	r.current.exhausted.Store(0)
+	if r.current.exhausted.Load() != 0 { // a store would take the cache line from the other processors
+		r.current.exhausted.Store(0)
+	}
 	r.current.breaker.succeed()
 }
 

@@ -69,8 +69,10 @@ func (h Header) Keep(dst, src *record.Record) {
 
 // Restore gives the output of a stage the counts of its input, other than Routes.
 func Restore(dst, src *record.Record) {
-	DeadLetters.Copy(dst, src)
-	Sinks.Keep(dst, src)
+	if len(dst.Headers)+len(src.Headers) > 0 {
+		DeadLetters.Copy(dst, src)
+		Sinks.Keep(dst, src)
+	}
 }
 
 func (h Header) matches(header record.RecordHeader) bool { return string(header.Key) == string(h) }

@@ -42,7 +42,7 @@ const (
 const inputShift = 31
 
 // Wrap appends the envelope and a key, which may be nil.
-func (e Envelope) Wrap(dst, key []byte) []byte {
+func (e *Envelope) Wrap(dst, key []byte) []byte {
 	flags := e.Before << beforeShift
 	if key != nil {
 		flags |= flagKey
@@ -61,29 +61,28 @@ func (e Envelope) Wrap(dst, key []byte) []byte {
 	return append(binary.AppendUvarint(dst, uint64(e.Sources)), key...)
 }
 
-// Unwrap reads what Wrap wrote. The key aliases wrapped.
-func Unwrap(wrapped []byte) (e Envelope, key []byte, err error) {
+// Unwrap sets e to what Wrap wrote. The key aliases wrapped.
+func (e *Envelope) Unwrap(wrapped []byte) (key []byte, err error) {
 	if len(wrapped) == 0 {
-		return e, nil, ErrFormat
+		return nil, ErrFormat
 	}
 	flags, rest := wrapped[0], wrapped[1:]
 	var fields [4]uint64
 	for i := range fields {
 		var size int
 		if fields[i], size = binary.Uvarint(rest); size <= 0 {
-			return e, nil, ErrFormat
+			return nil, ErrFormat
 		}
 		rest = rest[size:]
 	}
 	if fields[1]>>inputShift >= metadata.MaxInputs || fields[2] > math.MaxInt64 || fields[3] > math.MaxInt32 || flags&flagKey == 0 && len(rest) > 0 {
-		return e, nil, ErrFormat
+		return nil, ErrFormat
 	}
 	if flags&flagKey != 0 {
 		key = rest
 	}
-	return Envelope{
-		Head: fields[0], Input: int(fields[1] >> inputShift), Partition: int32(fields[1] & math.MaxInt32),
-		Offset: int64(fields[2]), Sources: int32(fields[3]),
-		Rekeyed: flags&flagRekeyed != 0, Counted: flags&flagCounted != 0, More: flags&flagMore != 0, Before: flags >> beforeShift,
-	}, key, nil
+	e.Head, e.Input, e.Partition = fields[0], int(fields[1]>>inputShift), int32(fields[1]&math.MaxInt32)
+	e.Offset, e.Sources = int64(fields[2]), int32(fields[3])
+	e.Rekeyed, e.Counted, e.More, e.Before = flags&flagRekeyed != 0, flags&flagCounted != 0, flags&flagMore != 0, flags>>beforeShift
+	return key, nil
 }

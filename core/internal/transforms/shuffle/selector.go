@@ -2,6 +2,7 @@ package shuffle
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -146,8 +147,27 @@ func (c *cursor) find(keys []string, depth int) (found []byte) {
 // mayRepeat reports whether the rest of the text could have a member with a name. It searches only once.
 func (c *cursor) mayRepeat(name string) bool {
 	rest := c.text[c.at:]
-	c.repeats = c.repeats || bytes.IndexByte(rest, '\\') >= 0 || bytes.Contains(rest, []byte(name))
+	c.repeats = c.repeats || bytes.IndexByte(rest, '\\') >= 0 || mayHaveString(rest, name)
 	return c.repeats
+}
+
+// mayHaveString reports whether two quotes in a text enclose as many bytes as a name has, and the first of them is the name's.
+// It tests eight places at a time. bytes.Contains would stop at each occurrence of the first byte.
+func mayHaveString(text []byte, name string) bool {
+	const ones, quotes = 0x0101010101010101, 0x0101010101010101 * '"'
+	last := len(text) - len(name) - 9
+	if name == "" || last < 0 {
+		return bytes.Contains(text, []byte(name))
+	}
+	le, first := binary.LittleEndian, ones*uint64(name[0])
+	for next := 0; next < last+8; next += 8 {
+		b := text[min(next, last):]
+		differs := (le.Uint64(b) ^ quotes) | (le.Uint64(b[1:]) ^ first) | (le.Uint64(b[1+len(name):]) ^ quotes)
+		if (differs-ones)&^differs&(ones<<7) != 0 { // it has a zero byte
+			return true
+		}
+	}
+	return false
 }
 
 // skip returns the value at the cursor, and moves behind it.

@@ -19,7 +19,8 @@ func TestEnvelopeLayout(t *testing.T) {
 		t.Errorf("the envelope of a part is %s", got)
 	}
 	for _, key := range [][]byte{nil, {}, []byte("k")} {
-		got, gotKey, err := Unwrap(e.Wrap(nil, key))
+		var got Envelope
+		gotKey, err := got.Unwrap(e.Wrap(nil, key))
 		if err != nil || got != e || !bytes.Equal(gotKey, key) || (gotKey == nil) != (key == nil) {
 			t.Errorf("key %q: %+v, %q, %v", key, got, gotKey, err)
 		}
@@ -27,14 +28,15 @@ func TestEnvelopeLayout(t *testing.T) {
 }
 
 func FuzzUnwrap(f *testing.F) {
-	f.Add(Envelope{Head: 1, Counted: true}.Wrap(nil, []byte("k")))
+	f.Add((&Envelope{Head: 1, Counted: true}).Wrap(nil, []byte("k")))
 	f.Add([]byte{0x80})
 	f.Fuzz(func(t *testing.T, wrapped []byte) {
-		e, key, err := Unwrap(wrapped)
+		var e, again Envelope
+		key, err := e.Unwrap(wrapped)
 		if err != nil {
 			return
 		}
-		if again, sameKey, err := Unwrap(e.Wrap(nil, key)); err != nil || again != e || !bytes.Equal(key, sameKey) {
+		if sameKey, err := again.Unwrap(e.Wrap(nil, key)); err != nil || again != e || !bytes.Equal(key, sameKey) {
 			t.Errorf("%+v became %+v, %v", e, again, err)
 		}
 	})

@@ -61,7 +61,7 @@ func (c *Copy) Checkpoint(table *state.Table, position int64, now time.Time) (da
 	w.Reset(record.BuilderOptions{})
 	size := 0
 	for _, changed := range local.checkpoint {
-		w.Append(record.Record{Timestamp: now.UnixMilli(), Key: changed.key, Value: changed.value})
+		w.AppendRef(&record.Record{Timestamp: now.UnixMilli(), Key: changed.key, Value: changed.value})
 		if size += len(changed.key) + len(changed.value); size >= batchBytes {
 			if data, err = w.Build(data); err != nil {
 				return nil, nil, err
