@@ -26,7 +26,7 @@ var sections = []section{
 	},
 	{
 		name: "stateless", command: jobs + "-warm-limit 120s -jobs pipeline,pipeline-varied,pipeline-avro,pipeline-protobuf,keyed,keyed-synced",
-		trial: peersTrial, minutes: 22, diskGB: 35, chart: true,
+		trial: peersTrial, minutes: 15, diskGB: 35, chart: true,
 	},
 	{
 		name: "stateful", command: jobs + "-warm-limit 120s -rate 0 -jobs count,regroup,lookup,lookup-memory",
