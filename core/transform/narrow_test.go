@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -43,11 +44,13 @@ func avroSchema(third string) string {
 }
 
 // pluginLoader knows some built-in plugins and avroVersions.
-func pluginLoader(t *testing.T) *Loader {
+func pluginLoader(t *testing.T) *Loader { return pluginLoaderOf(t, plugins.Module) }
+
+func pluginLoaderOf(t *testing.T, moduleOf func(name string) ([]byte, error)) *Loader {
 	l := newLoader(t)
 	image := l.Image()
 	for _, name := range []string{"filter", "redact", "route", "split"} {
-		wasm, err := plugins.Module(name)
+		wasm, err := moduleOf(name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -249,9 +252,21 @@ func transcript(t *testing.T, l *Loader, stages []metadata.Stage, records []reco
 	return append(lines, fmt.Sprintf("%+v", out.Faults)), fuel
 }
 
-// A stage with limits of its own gets whole values, even if they equal the default limits.
-func TestNarrowedValuesChangeNoResult(t *testing.T) {
-	l, out := pluginLoader(t), new(pipeline.Result)
+func TestNarrowedValuesChangeNoResult(t *testing.T) { compareNarrowedWithWhole(t, pluginLoader(t)) }
+
+// A stage keeps its stored module across an upgrade.
+func TestModulesOfAnEarlierReleaseShareAParse(t *testing.T) {
+	compareNarrowedWithWhole(t, pluginLoaderOf(t, func(name string) ([]byte, error) {
+		if name == "split" {
+			return plugins.Module(name)
+		}
+		return os.ReadFile("../../plugins/testdata/v0.4.0/" + name + ".wasm")
+	}))
+}
+
+// compareNarrowedWithWhole relies on a stage with limits of its own getting whole values, even if they equal the default limits.
+func compareNarrowedWithWhole(t *testing.T, l *Loader) {
+	out := new(pipeline.Result)
 	cheaper := map[bool]uint64{}
 	for seed := *narrowSeed; seed < *narrowSeed+*narrowPipelines; seed++ {
 		g := generator{rand.New(rand.NewPCG(seed, 0)), seed%3 == 0}

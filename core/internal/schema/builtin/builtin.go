@@ -18,22 +18,25 @@ import (
 //go:embed released.txt
 var released string
 
-var names = sync.OnceValue(func() map[string]string {
-	byHash := maps.Clone(current())
+// build is a module of a built-in plugin.
+type build struct {
+	name string
+	// confined says that the module reads no more than Members returns. Builds before release 0.4.0 are not known to.
+	confined bool
+}
+
+// builds has the modules of this and earlier releases by their hashes.
+var builds = sync.OnceValue(func() map[string]build {
+	byHash, confined := map[string]build{}, false
 	for line := range strings.Lines(released) {
+		confined = confined || strings.HasPrefix(line, "# Shared parsing")
 		if fields := strings.Fields(line); len(fields) == 2 {
-			byHash[fields[0]] = fields[1]
+			byHash[fields[0]] = build{fields[1], confined}
 		}
 	}
-	return byHash
-})
-
-// current has the names of this release's plugins by their hashes.
-var current = sync.OnceValue(func() map[string]string {
-	byHash := map[string]string{}
 	for _, name := range plugins.Names() {
 		if module, err := plugins.Module(name); err == nil {
-			byHash[fmt.Sprintf("%x", sha256.Sum256(module))] = name
+			byHash[fmt.Sprintf("%x", sha256.Sum256(module))] = build{name, true}
 		}
 	}
 	return byHash
@@ -41,7 +44,7 @@ var current = sync.OnceValue(func() map[string]string {
 
 // Name returns the built-in plugin, of this or an earlier release, whose module has a SHA-256. It returns "" for any
 // other module.
-func Name(hash string) string { return names()[hash] }
+func Name(hash string) string { return builds()[hash].name }
 
 // Field is a path in a configuration.
 type Field struct {

@@ -105,3 +105,9 @@ func TestMembers(t *testing.T) {
 		}
 	}
 }
+
+func TestARedactBeforeSharedParsingGetsWholeValues(t *testing.T) {
+	if got := Members("cbd1e1e94da09610910081df44f4571dd212d6c237ad20618cad7978c7c8c0c8", []byte(`{"mask":["a"]}`)); got != nil {
+		t.Errorf("it gets only %q", got)
+	}
+}

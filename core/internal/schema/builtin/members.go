@@ -13,16 +13,16 @@ import (
 const maxConfigBytes, maxReplacementBytes = 4 << 10, 64
 
 // Members returns the top-level members of an object to which a module confines itself with a configuration; see
-// pipeline.StageSpec.Members. It returns nil unless the module is the filter, redact or route of this release, and the
+// pipeline.StageSpec.Members. It returns nil unless the module is the filter, redact or route of release 0.4.0 or later, and the
 // configuration is understood.
 func Members(hash string, config []byte) []string {
 	var settings map[string]any
-	name := current()[hash]
-	if name == "" || len(config) > maxConfigBytes || json.Unmarshal(config, &settings) != nil {
+	module := builds()[hash]
+	if !module.confined || len(config) > maxConfigBytes || json.Unmarshal(config, &settings) != nil {
 		return nil
 	}
 	var names []string
-	switch name {
+	switch module.name {
 	case "filter":
 		names = testedMembers(texts(settings["keep"], false))
 	case "route":
