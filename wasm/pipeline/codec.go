@@ -135,7 +135,7 @@ func (r *run) decodeFrom(a, maxDecoded int) error {
 	d.keyed = d.keyed[:0]
 	size := 0
 	for i := a; i < len(r.from.records); i++ {
-		d.records = append(d.records, r.from.records[i]) // converting it in place saves a copy
+		d.records = appendRecord(d.records, &r.from.records[i]) // converting it in place saves a copy
 		rec := &d.records[i-a]
 		err := d.decodeValue(&r.out.parses, i, rec)
 		if err == nil && keys != nil {

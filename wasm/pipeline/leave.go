@@ -91,6 +91,6 @@ func (r *run) leave(i int, rec *record.Record, intact bool) {
 		r.to.parsed = append(r.to.parsed, r.out.parses.results[i])
 	}
 	r.to.intact = append(r.to.intact, intact)
-	r.to.records = append(r.to.records, *rec)
+	r.to.records = appendRecord(r.to.records, rec)
 	r.to.sources = append(r.to.sources, int32(source))
 }

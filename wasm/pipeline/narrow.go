@@ -69,12 +69,14 @@ func (r *run) membersOf(i int) ([]members.Member, bool) {
 		return nil, false
 	}
 	p := &r.out.parses.results[i]
-	if p.indexed || !p.describes(rec.Value) {
-		*p = parsed{start: &rec.Value[0], size: int32(len(rec.Value)), from: int32(len(n.members))}
-		n.members, p.valid = n.inputs.Find(&r.pipeline.finder, n.members, rec.Value)
-		p.to = int32(len(n.members))
+	if p.kind == inIndexes || !p.describes(rec.Value) {
+		found, valid := n.inputs.Find(&r.pipeline.finder, n.members, rec.Value)
+		*p, n.members = parsedAs(inMembers, rec.Value, len(n.members), len(found)), found
+		if !valid {
+			p.kind = notAnObject
+		}
 	}
-	return n.members[p.from:p.to], p.valid
+	return n.members[p.from:p.to], p.kind == inMembers
 }
 
 // narrow prepares records [a, b) of r.from for the current stage.
@@ -137,6 +139,6 @@ func (r *run) widen(i int, made *record.Record) error {
 	}
 	n.whole, n.waste = append(whole, original[copied:]...), n.waste+len(made.Value)
 	made.Value = r.out.arena.Copy(n.whole)
-	r.out.parses.results[i] = parsed{start: &made.Value[0], size: int32(len(made.Value)), from: int32(from), to: int32(len(n.members)), valid: true}
+	r.out.parses.results[i] = parsedAs(inMembers, made.Value, from, len(n.members))
 	return nil
 }

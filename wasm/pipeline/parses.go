@@ -2,13 +2,26 @@ package pipeline
 
 import "slices"
 
-// parsed is the result of searching one value.
+// parsed is the result of searching one value. With at most four fields, the compiler keeps it in registers.
 type parsed struct {
-	start    *byte // with size, identifies the value, whose bytes never change during a run
-	size     int32
-	from, to int32 // in narrowing.members, or in parses.indexes
-	valid    bool
-	indexed  bool // the result is that of an indexingCodec
+	start *byte // with size, identifies the value, whose bytes never change during a run
+	size  int32
+	parsedRange
+	kind parsedKind
+}
+
+type parsedRange struct{ from, to int32 }
+
+type parsedKind uint8
+
+const (
+	notAnObject parsedKind = iota
+	inMembers              // the range is in narrowing.members
+	inIndexes              // the range is in parses.indexes, and is from an indexingCodec
+)
+
+func parsedAs(kind parsedKind, value []byte, from, to int) parsed {
+	return parsed{&value[0], int32(len(value)), parsedRange{int32(from), int32(to)}, kind}
 }
 
 // describes reports whether p is a result for a value.
@@ -44,7 +57,7 @@ func (p *parses) begin(from *set) {
 
 // indexOf returns the index that was kept for a value of the stage's record i, or nil.
 func (p *parses) indexOf(i int, value []byte) []int32 {
-	if result := &p.results[i]; result.indexed && result.describes(value) {
+	if result := &p.results[i]; result.kind == inIndexes && result.describes(value) {
 		return p.indexes[result.from:result.to]
 	}
 	return nil
@@ -61,5 +74,5 @@ func (p *parses) keepIndex(i int, value []byte, index []int32) {
 	}
 	from := len(p.indexes)
 	p.indexes = append(p.indexes, index...)
-	p.results[i] = parsed{start: &value[0], size: int32(len(value)), from: int32(from), to: int32(len(p.indexes)), indexed: true}
+	p.results[i] = parsedAs(inIndexes, value, from, len(p.indexes))
 }

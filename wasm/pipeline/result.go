@@ -94,6 +94,13 @@ func (s *set) reset() {
 	s.records, s.sources, s.intact, s.timed = s.records[:0], s.sources[:0], s.intact[:0], s.timed[:0]
 }
 
+// appendRecord copies a record once. append copies it through a temporary, and the second copy stalls on the first.
+func appendRecord(list []record.Record, r *record.Record) []record.Record {
+	list = slices.Grow(list, 1)[:len(list)+1]
+	list[len(list)-1] = *r
+	return list
+}
+
 // source returns the index of the input record that record i comes from.
 func (s *set) source(i int) int32 {
 	if s.sources == nil {

@@ -45,7 +45,8 @@ func (s *avroSelection) locate(bounds []int32, payload []byte, budget int) (left
 }
 
 func (s *avroSelection) appendJSON(w *Scratch, dst, payload []byte, index Index) ([]byte, error) {
-	r := avroReader{in: payload, out: append(dst, '{'), output: outputFor(w.Meter, dst, payload)}
+	r := avroReader{in: payload} // see plannedPrinter.begin
+	r.out, r.output = append(dst, '{'), outputFor(w.Meter, dst, payload)
 	for i, position := range s.positions {
 		f := &s.part.root.fields[i]
 		if i > 0 {

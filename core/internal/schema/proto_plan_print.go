@@ -23,6 +23,11 @@ type plannedPrinter struct {
 	places *[]jsondoc.Span // see Scratch.places
 }
 
+// begin prepares a zero printer in place. A copy of a new one would take as long as printing a field.
+func (p *plannedPrinter) begin(w *Scratch, out []byte, limits output) {
+	p.out, p.output, p.places = out, limits, &w.places
+}
+
 // eachField visits the places of the fields in the end of in, until visit returns false.
 func (p *plannedPrinter) eachField(plan *protoPlan, in []byte, at int, visit func(f *protoStep, place jsondoc.Span) bool) (all bool) {
 	base := len(*p.places)

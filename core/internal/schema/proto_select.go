@@ -52,7 +52,8 @@ func (f *protoStep) placeIn(index Index) jsondoc.Span {
 }
 
 func (s *protoSelection) appendJSON(w *Scratch, dst, payload []byte, index Index) ([]byte, error) {
-	p := plannedPrinter{protoPrinter{out: append(dst, '{'), output: outputFor(w.Meter, dst, payload)}, &w.places}
+	var p plannedPrinter
+	p.begin(w, append(dst, '{'), outputFor(w.Meter, dst, payload))
 	for _, f := range s.fields {
 		if err := p.member(f, payload, f.placeIn(index)); err != nil {
 			return p.out, err
@@ -66,8 +67,8 @@ func (s *protoSelection) encode(w *Scratch, dst, text, payload []byte, index Ind
 }
 
 func (s *protoSelection) splice(w *Scratch, dst, text, payload []byte, index Index) (_ []byte, ok bool) {
-	printer := plannedPrinter{protoPrinter{out: w.text, output: outputFor(w.Meter, nil, payload)}, &w.places}
-	splicer := protoSplicer{printer: printer, rest: text, out: dst}
+	splicer := protoSplicer{rest: text, out: dst}
+	splicer.printer.begin(w, w.text, outputFor(w.Meter, nil, payload))
 	if !s.plan.ordered || !splicer.rest.SkipByte('{') {
 		return nil, false
 	}
