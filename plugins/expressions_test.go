@@ -148,7 +148,7 @@ func TestWrongExpressionsAreRefused(t *testing.T) {
 		`extract(key, '(a)', 2)`: "from 0 to 1", `replaceRegex(key, 'a', '$1')`: "from 0 to 0", `replaceRegex(key, 'a', '$')`: "write $$",
 		`formatTime(1, 'yyyy')`: "needs directives", `formatTime(1, '%q')`: "can have only", `formatTime(1, '%Y%')`: "can have only",
 		`parseTime(key, '%H')`: "needs the year", `truncateTime(1, 0)`: "needs a duration",
-		strings.Repeat("abs(", 50) + "1": "more than 50", strings.Repeat("- ", 10000): "more than 50",
+		strings.Repeat("abs(", 51) + "1": "more than 50", strings.Repeat("- ", 10000): "more than 50",
 	} {
 		wrong[`{"key":`+quoted(expression)+`}`] = want
 	}
@@ -158,10 +158,10 @@ func TestWrongExpressionsAreRefused(t *testing.T) {
 // The guest's stack must hold the deepest expressions while they are read and evaluated.
 func TestDeepestExpressions(t *testing.T) {
 	for _, c := range []struct{ open, close, want string }{
-		{"(1 + 1 * ", ")", "49"}, {"concat('', ", ")", `"0"`}, {"replaceRegex(", ", 'x', '')", `"0"`}, {"substring('0', ", ")", notANumber},
+		{"(1 + 1 * ", ")", "50"}, {"concat('', ", ")", `"0"`}, {"replaceRegex(", ", 'x', '')", `"0"`}, {"substring('0', ", ")", notANumber},
 		{"if(key == 'x' or key exists and 1 > 1 + 0 * ", ", 1, 0)", "0"}, {"hour(0 + 1 * ", ")", "0"},
 	} {
-		const depth = 49
+		const depth = 50
 		if got := evaluate(t, strings.Repeat(c.open, depth)+"0"+strings.Repeat(c.close, depth), sample); got != c.want {
 			t.Errorf("%s: got %s, want %s", c.open, got, c.want)
 		}

@@ -10,7 +10,7 @@ import (
 const (
 	// maxLinger is the longest time for which a head lets records accumulate.
 	maxLinger = 50 * time.Millisecond
-	// A head lingers after lingerAfter stretches in a row, each within maxLinger of the last, and each with lingerRecords.
+	// A head lingers after lingerAfter stretches in a row, each with lingerRecords, and each within maxLinger of when it could begin.
 	lingerAfter, lingerRecords = 4, 16
 )
 

@@ -134,10 +134,10 @@ impl<'a> Parser<'a> {
 
     #[inline(never)]
     fn descend(&mut self) -> Result<(), String> {
-        self.depth += 1;
         if self.depth > MAX_DEPTH {
             return Err(format!("more than {MAX_DEPTH} parentheses and nots are nested"));
         }
+        self.depth += 1;
         Ok(())
     }
 

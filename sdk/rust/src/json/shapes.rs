@@ -58,6 +58,7 @@ impl Step {
 /// A position in all texts of a shape: the index of a step times `OFFSETS`, plus an offset in its literal.
 type Anchor = u16;
 const OFFSETS: usize = 2 * BEFORE;
+const _: () = assert!(MAX_STEPS * OFFSETS <= 1 << Anchor::BITS);
 
 /// A `Found` in all texts of a shape: its path, and the anchors of its key, start and end. One load reads all four.
 #[derive(Clone, Copy)]
