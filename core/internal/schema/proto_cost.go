@@ -86,9 +86,9 @@ type fileSize struct {
 	scope                int // the longest full name of a scope, which the name or the type of each declaration can repeat
 }
 
-// chargeProto charges the compilation of a file and its imports, and returns what the result retains.
+// chargeProto charges the compilation of a file and its imports, and returns what the result retains with its plans.
 func chargeProto(m *workmem.Meter, text string, imports []Import) (kept int, err error) {
-	const keptPerDeclaration, keptPerToken, perDeclaration, perToken, perByte = 500, 40, 500, 150, 16
+	const keptPerDeclaration, keptPerToken, perDeclaration, perToken, perByte = 650, 40, 350, 150, 16
 	var size fileSize
 	bytes := len(text)
 	if IsDescriptor(text) {
