@@ -114,9 +114,10 @@ func (t *task) hasRecords(next int64) bool {
 }
 
 // saveFinished saves the position before a stretch that has failed. The next attempt would otherwise repeat the earlier
-// stretches, and apply on_error to the records that they stored in a topic that has since been deleted.
+// stretches, whose records can fail the second time: their topic may have been deleted, or their schema changed.
+// A task that is ending saves its position in end.
 func (t *task) saveFinished(ctx context.Context) {
-	if t.next.Load() <= t.saved {
+	if t.next.Load() <= t.saved || !t.resumed || ctx.Err() != nil {
 		return
 	}
 	err := t.own(ctx)

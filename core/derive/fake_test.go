@@ -46,6 +46,7 @@ type fakePartition struct {
 	fail      error         // of Position and Append
 	noRoom    error         // of Append alone
 	noAnswer  error         // of Position alone
+	readError error         // of FetchDurable
 	hold      chan struct{} // what Fetch waits for; nil for nothing
 	held      chan struct{} // gets an element when Fetch waits
 }
@@ -83,7 +84,7 @@ func (p *fakePartition) FetchDurable(dst []byte, offset int64, maxBytes int) (pa
 	if len(f.Batches) == len(dst) && !p.relaxed {
 		f.Next = p.next // what was there has been compacted away
 	}
-	return f, nil
+	return f, p.readError
 }
 
 func (p *fakePartition) Advanced(offset int64) <-chan struct{} {

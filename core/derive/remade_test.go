@@ -206,3 +206,16 @@ func TestStoredRecordsDoNotFailLater(t *testing.T) {
 	wantValues(t, "dead", c.at("dead", 0).values(t), "x2")
 	wantValues(t, "derived", output.values(t), "k0")
 }
+
+func TestAFailedReadDoesNotRepeatFinishedRecords(t *testing.T) {
+	c := newCluster(map[string]int{"source": 1, "derived": 1})
+	m, _ := manage(t, c)
+	source := c.at("source", 0)
+	c.at("derived", 0).onAppend = func() { source.set(func() { source.readError = errors.New("unreadable") }) }
+	source.produce(t, recordtest.Values("k0", "k1")...)
+	m.Reconcile(t.Context(), []Spec{c.spec(1, metadata.StartEarliest, commands)})
+	failed(t, m)
+	if saved, _ := source.savedPosition(origin); saved != 2 {
+		t.Errorf("the saved position is %d, want 2", saved)
+	}
+}

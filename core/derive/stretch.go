@@ -148,8 +148,6 @@ func (s *stretch) complete(ctx context.Context, f partition.Fetched) (next int64
 	// A stretch that is begun is finished: another version of the derivation might send what is missing to
 	// partitions that have theirs already, and take it for written.
 	if err := s.write(context.WithoutCancel(ctx), outputs, next); err != nil {
-		endState(false)
-		t.saveFinished(ctx)
 		return 0, err
 	}
 	s.outputs.Release()
@@ -194,12 +192,12 @@ func (s *stretch) skip(ctx context.Context, to transform.Topic) func(number int3
 	last, next := int32(-1), int64(0) // most records go where the previous one did
 	const unreachable = int64(1<<63 - 1)
 	return func(number int32, sourceOffset int) (bool, error) {
-		known := number == last
-		if !known {
-			last = number
-			next, known = reached[number]
+		if number == last {
+			return int64(sourceOffset) < next, nil
 		}
-		if !known {
+		last = number
+		var known bool
+		if next, known = reached[number]; !known {
 			var err error
 			if next, err = s.reached(ctx, to, number); err != nil {
 				s.fail(fmt.Errorf("derive into %q: %w", to.Name, err))

@@ -206,6 +206,7 @@ func (t *task) attempt(ctx context.Context) error {
 			err = t.tick(ctx)
 		}
 		if err != nil {
+			t.saveFinished(ctx)
 			return err
 		}
 		t.publish()
