@@ -115,6 +115,11 @@ func TestDamagedReplicaIsMadeAnew(t *testing.T) {
 	for i := range 20 {
 		brokertest.Produce(t, first, "orders", 0, fmt.Sprint(i))
 	}
+	complete := func() (all bool) {
+		third.EachPartition(func(_ string, p api.PartitionState) { all = p.HighWatermark == 20 })
+		return all
+	}
+	replicatest.Await(t, "the replica has the records to damage", complete) // the other two are a majority
 	brokertest.CloseBroker(t, third)
 	segments, err := filepath.Glob(filepath.Join(o.DataDir, "partitions", "orders.*", "0", "*.seg"))
 	if err != nil || len(segments) == 0 {
@@ -125,10 +130,7 @@ func TestDamagedReplicaIsMadeAnew(t *testing.T) {
 		t.Fatal(err)
 	}
 	third = brokertest.OpenMember(t, o)
-	replicatest.Await(t, "the replica has everything", func() (all bool) {
-		third.EachPartition(func(_ string, p api.PartitionState) { all = p.HighWatermark == 20 })
-		return all
-	})
+	replicatest.Await(t, "the replica has everything", complete)
 	brokertest.CloseBroker(t, first) // two are left, and both are needed
 	got, _ := brokertest.Read(t, third, "orders", 0, 0)
 	if len(got) != 20 {
