@@ -9,6 +9,7 @@ import (
 	"sort"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/internal/transforms/answers"
 	"github.com/wasmill/wasmill/core/internal/transforms/barrier"
@@ -112,6 +113,9 @@ func (s *stretch) complete(ctx context.Context, f partition.Fetched) (next int64
 	t := s.task
 	if ctx, err = s.withTables(ctx); err != nil {
 		return 0, err
+	}
+	if t.finishing() && !s.substitutes { // no other version may take over these records, so they must not wait for one
+		ctx = serde.InRepetition(ctx)
 	}
 	ctx, endState := s.withState(ctx)
 	defer func() { endState(err == nil) }()

@@ -1,7 +1,12 @@
 package e2e
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
+	"testing"
 
 	"github.com/twmb/franz-go/pkg/sr"
 )
@@ -118,4 +123,52 @@ func (f *fieldFlow) restored() {
 	const recent = `filter,config={"keep":"value.at > 1"}`
 	f.want("saved-copy", "", recent)
 	f.want("saved-copy", `{"em":"b","at":2}`, "pass,encode=json", recent)
+}
+
+// The filter has written one of two records when the unit changes and the broker is killed. The interrupted write is bound to the
+// filter's version, so no new configuration could finish it.
+func TestNewTimeUnitDoesNotStopAnInterruptedWrite(t *testing.T) {
+	t.Parallel()
+	b, c := startWithPlugins(t, "filter", "pass", "rekey")
+	f := &fieldFlow{T: t, b: b, c: c}
+	topic(t, c, "times", 1)
+	topic(t, c, "recent", 2)
+	f.register("times-value", avroRecord("T", "id", avroLong, "at", avroMillis))
+	f.cli("topic", "create", "times-json", "--partitions", "1")
+	f.cli("derive", "create", "times-json", "--topic", "times", "--output", "times-json", "-s", "pass,encode=json")
+	f.cli("derive", "create", "recent", "--topic", "times-json", "--output", "recent",
+		"-s", `filter,config={"keep":"value.at > 1000"}`, "-s", `rekey,config={"fields":["id"]}`)
+	awaitCaughtUp(t, c, "recent")
+	restart := func() {
+		f.b = f.b.Restart(t)
+		f.c = f.b.Client(t)
+	}
+
+	f.b.Stop(t)
+	broken := filepath.Join(must(filepath.Glob(filepath.Join(f.b.Data, "partitions", "recent.*")))(t)[0], "1")
+	aside := filepath.Join(t.TempDir(), "1")
+	if err := errors.Join(os.Rename(broken, aside), os.WriteFile(broken, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	restart()
+	const first, second = `{"id":2,"at":2000}`, `{"id":1,"at":3000}` // their keys belong to the partitions 0 and 1
+	f.cli("produce", "times", "--value-subject", "times-value", "-f", inputFile(t, first+"\n"+second))
+	awaitEnd(t, f.c, "recent", 0, 1)
+	f.register("times-value", avroRecord("T", "id", avroLong, "at", avroMicros))
+
+	f.b.Kill(t)
+	if err := errors.Join(os.Remove(broken), os.Rename(aside, broken)); err != nil {
+		t.Fatal(err)
+	}
+	restart()
+	awaitCaughtUp(t, f.c, "recent")
+	wantStored(t, f.c, "recent", first)
+	if got := values(rows(t, f.c, "recent", 1)); !slices.Equal(got, []string{second}) {
+		t.Errorf("partition 1 has %q", got)
+	}
+
+	// A record that no earlier attempt has passed still waits.
+	f.cli("produce", "times", "--value-subject", "times-value", "-f", inputFile(t, `{"id":2,"at":5000}`))
+	f.b.WaitLog(t, "derivation failed.*in one version and")
+	wantStored(t, f.c, "recent", first)
 }

@@ -96,6 +96,29 @@ func TestRedactionsFollowProtobufNumbers(t *testing.T) {
 	}
 }
 
+func TestLenientRenamesKeepOnlyTheDoubtsOfRedactions(t *testing.T) {
+	version := func(fields string) *Schema { return compiled(t, Protobuf, `syntax="proto3"; message U{`+fields+`}`) }
+	writer := version("string em=1; string tel=2;")
+	history := History{After: []*Schema{version("string phone=2;"), version("string mail=1; string phone=2;")}}
+	value, err := writer.Create(new(Scratch), nil, 1, []byte(`{"em":"a","tel":"b"}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, use := range []Use{Read, Hidden} {
+		mail, _ := ParsePath("mail")
+		phone, _ := ParsePath("phone")
+		mail.Use = use
+		renames := writer.Renames([]Path{mail, phone}, []History{history})
+		text, err := renames.Lenient().AppendJSON(nil, nil, value)
+		if use == Hidden && err == nil || use == Read && string(text) != "{\"em\":\"a\",\"phone\"\t:\"b\"}" {
+			t.Errorf("use %d: the stage sees %q, %v", use, text, err)
+		}
+		if _, err := renames.AppendJSON(nil, nil, value); err == nil {
+			t.Errorf("use %d: the original has lost its doubt", use)
+		}
+	}
+}
+
 func TestRedactionsFollowAvroAliases(t *testing.T) {
 	record := func(name string, fields ...string) string {
 		return fmt.Sprintf(`{"type":"record","name":%q,"fields":[%s]}`, name, strings.Join(fields, ","))

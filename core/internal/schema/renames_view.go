@@ -24,6 +24,7 @@ type view struct {
 	text    [2]bool   // by audience, whether a path needs its bytes as text
 	key     string    // the shown name with its quotes and tabs, unless it is the real name without tabs
 	err     error     // a value with this member fails
+	exposes bool      // a redaction may miss this member, and err is set
 	unit    *unitChange
 	members map[memberKey]*view
 }
@@ -76,6 +77,30 @@ func (v *view) answersTo(real, key string) bool {
 
 func (v *view) showsText() bool { return v != nil && (v.text[ownStage] || v.text[laterStages]) }
 
+// Lenient returns a variant of r for values that have passed the stage before the registry changed. It leaves a doubtful field
+// or time unit as it is, unless a redaction may need the field. Its results are restored and encoded with r.
+func (r *Renames) Lenient() *Renames {
+	return &Renames{schema: r.schema, root: r.root.lenient(), marked: r.marked, hides: r.hides, aliases: r.aliases, err: r.err}
+}
+
+func (v *view) lenient() *view {
+	if v == nil {
+		return nil
+	}
+	c := *v
+	if !c.exposes {
+		c.err = nil
+	}
+	if c.unit != nil && c.unit.err != nil {
+		c.unit = nil
+	}
+	c.members = make(map[memberKey]*view, len(v.members))
+	for key, member := range v.members {
+		c.members[key] = member.lenient()
+	}
+	return &c
+}
+
 // show builds the view, which is nil if every path finds its field as it is.
 func (r *Renames) show(matches []match) {
 	changed := slices.DeleteFunc(slices.Clone(matches), func(m match) bool { return !m.text && m.unit == nil && m.byName() })
@@ -103,7 +128,7 @@ func (r *Renames) show(matches []match) {
 		views := r.views(m)
 		last := views[len(views)-1]
 		if !r.covered(m, matches) {
-			last.err = m.failure()
+			last.err, last.exposes = m.failure(), last.exposes || m.path.Use == Hidden
 		}
 		last.text[m.path.audience()] = last.text[m.path.audience()] || m.text
 		if m.unit != nil && (last.unit == nil || m.unit.err != nil) {

@@ -64,15 +64,21 @@ func (c *stageCodec) decodePlain(dst, value []byte) ([]byte, error) {
 	if err := c.findAliases(); err != nil {
 		return nil, err
 	}
-	text, err := c.decode(func() ([]byte, error) {
-		if c.aliases != nil {
-			return c.aliases.AppendPlain(&c.scratch, dst, value)
+	aliases := c.aliases
+	convert := func() ([]byte, error) {
+		if aliases != nil {
+			return aliases.AppendPlain(&c.scratch, dst, value)
 		}
 		if err := c.meter.Charge(len(value)); err != nil {
 			return nil, err
 		}
 		return append(slices.Grow(dst, 1), value...), nil // an empty value must not become nil
-	})
+	}
+	text, err := c.decode(convert)
+	if c.passedBefore(err) {
+		aliases = aliases.Lenient()
+		text, err = c.decode(convert)
+	}
 	if unclear, ok := errors.AsType[*schema.RenameError](err); ok {
 		return nil, c.unclear(fmt.Errorf("cannot follow a field from its schema upstream: %w", unclear))
 	}

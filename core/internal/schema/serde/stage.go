@@ -176,6 +176,10 @@ func (c *stageCodec) decodeValue(dst, value []byte, known schema.Index) (text []
 		}
 		text, err = c.decode(convert)
 	}
+	if c.passedBefore(err) {
+		renames = renames.Lenient()
+		text, err = c.decode(convert)
+	}
 	if err != nil {
 		if unclear, ok := errors.AsType[*schema.RenameError](err); ok {
 			return nil, nil, c.unclear(fmt.Errorf("cannot follow a field in a value of schema %d: %w", id, unclear))
@@ -196,6 +200,18 @@ func (c *stageCodec) envelope(renames *schema.Renames) []byte {
 		return nil
 	}
 	return renames.ConnectEnvelope()
+}
+
+type repetitionKey struct{}
+
+// InRepetition returns the context of a run on records that have already passed the same stages, which all have Waits.
+func InRepetition(ctx context.Context) context.Context {
+	return context.WithValue(ctx, repetitionKey{}, true)
+}
+
+// passedBefore reports whether err is a doubt that the registry has raised after an earlier attempt had passed the value.
+func (c *stageCodec) passedBefore(err error) bool {
+	return err != nil && c.ctx.Value(repetitionKey{}) != nil && errors.As(err, new(*schema.RenameError))
 }
 
 // unclear applies Waits to the error about a field that may have been renamed.
