@@ -51,7 +51,7 @@ var layers = map[string][]string{
 	"core/internal":                       {"core/errcode"},
 	"core/internal/transforms/account":    {"core/api", "wasm/pipeline"},
 	"core/internal/transforms/answers":    {"core/record", "wasm/abi", "wasm/pipeline"},
-	"core/internal/transforms/barrier":    {"core/errcode"},
+	"core/internal/transforms/barrier":    {"core/errcode", "core/internal/workers"},
 	"core/internal/transforms/copies":     {"core/api", "core/flow", "core/internal/schema", "core/metadata", "wasm/abi"},
 	"core/internal/transforms/flows":      {"core/flow", "core/internal/schema", "core/metadata"},
 	"core/internal/transforms/hopcount":   {"core/record"},

@@ -55,15 +55,14 @@ func (s *stretch) write(ctx context.Context, outputs []transform.Output, next in
 func (s *stretch) appendAll(
 	ctx context.Context, outputs []transform.Output, by partition.Append, done func(transform.Output, error),
 ) error {
-	_ = barrier.Write(outputs, func(i int) error { // done gets the errors
+	barrier.Write(outputs, 1, func(i int) error {
 		o := outputs[i]
 		d, err := s.Topics.Destination(o.Topic, o.Number)
 		if err == nil {
 			by.Data = o.Data()
 			_, err = d.Append(ctx, by)
 		}
-		done(o, err)
 		return err
-	})
+	}, func(i int, err error) { done(outputs[i], err) })
 	return nil
 }

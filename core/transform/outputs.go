@@ -28,6 +28,9 @@ func (o Output) Data() []byte {
 // IsFallback implements barrier.Output.
 func (o Output) IsFallback() bool { return o.Fallback }
 
+// TopicName implements barrier.Output.
+func (o Output) TopicName() string { return o.Topic.Name }
+
 // Outputs sorts the records that leave a pipeline for other topics. A topic is looked up at its first
 // record, and that state of it is used for all of them. Not for concurrent use.
 type Outputs struct {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/transforms/barrier"
 	"github.com/wasmill/wasmill/core/partition"
@@ -61,11 +62,10 @@ func (in Inbound) WriteDerived(
 ) error {
 	from := sender{Append: by, derives: true}
 	deliveries, err := in.prepare(ctx, from, outputs)
-	_ = barrier.Write(deliveries, func(i int) error { // done gets the errors
+	barrier.Write(deliveries, request.AppendParallelism, func(i int) error {
 		_, err := in.deliver(ctx, from, &deliveries[i])
-		done(outputs[i], err)
 		return err
-	})
+	}, func(i int, err error) { done(outputs[i], err) })
 	return err
 }
 

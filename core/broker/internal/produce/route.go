@@ -74,22 +74,25 @@ func (r *produceRequest) route(ctx context.Context, deliveries []delivery, by pa
 	}
 	ctx, ph := r.Phases.Begin(ctx, request.PhaseRoute, "", request.AnyPartition)
 	defer func() { ph.End(err) }()
-	from, ended := r.sender(by), false
-	err = barrier.Write(deliveries, func(i int) error {
-		if ended {
-			return nil
+	from, offsets, parallelism := r.sender(by), make([]int64, len(deliveries)), request.AppendParallelism
+	if len(by.Positions) == 0 { // a retry repeats every write that was made beside a failed one
+		parallelism = 1
+	}
+	barrier.Write(deliveries, parallelism, func(i int) (failure error) {
+		if err != nil && len(by.Positions) == 0 {
+			return err
 		}
-		d := &deliveries[i]
-		offset, err := r.inbound().deliver(ctx, from, d)
-		if err != nil {
-			ended = len(by.Positions) == 0
-			return errcode.From(err).Reword("route to %q: %w", d.Topic.Name, err)
+		offsets[i], failure = r.inbound().deliver(ctx, from, &deliveries[i])
+		return failure
+	}, func(i int, failure error) {
+		switch d := &deliveries[i]; {
+		case failure == nil && d.keepsOffsets():
+			routed = appendPlaces(routed, d.Output, offsets[i])
+		case failure == nil:
+			routed = appendPlaces(routed, d.Output, -1)
+		case err == nil:
+			err = errcode.From(failure).Reword("route to %q: %w", d.Topic.Name, failure)
 		}
-		if !d.keepsOffsets() {
-			offset = -1
-		}
-		routed = appendPlaces(routed, d.Output, offset)
-		return nil
 	})
 	return routed, err
 }

@@ -6,7 +6,10 @@
 // fallback output thus proves that all routes before it were written.
 package barrier
 
-import "github.com/wasmill/wasmill/core/errcode"
+import (
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/workers"
+)
 
 // Barrier collects the failures of one attempt. The zero value holds nothing.
 type Barrier struct{ routeFailed, deleted bool }
@@ -21,16 +24,27 @@ func (b *Barrier) Note(fallback bool, err error) {
 func (b *Barrier) Holds(fallback bool) bool { return b.deleted || b.routeFailed && fallback }
 
 // Output is what one partition gets.
-type Output interface{ IsFallback() bool }
+type Output interface {
+	IsFallback() bool
+	TopicName() string
+}
 
-// Write calls write with the index of each output, in order, until a barrier holds the rest. It returns the first error.
-func Write[T Output](outputs []T, write func(i int) error) (failed error) {
+// Write calls write with the index of each output, until a barrier holds the rest. Up to parallelism adjacent outputs of one
+// topic are written at the same time, so that they share their syncs and round trips. done gets each result in order, while no write
+// is running.
+func Write[T Output](outputs []T, parallelism int, write func(i int) error, done func(i int, err error)) {
 	var b Barrier
-	for i := 0; i < len(outputs) && !b.Holds(outputs[i].IsFallback()); i++ {
-		err := write(i)
-		if b.Note(outputs[i].IsFallback(), err); failed == nil {
-			failed = err
+	errs := make([]error, min(len(outputs), parallelism))
+	for next := 0; next < len(outputs) && !b.Holds(outputs[next].IsFallback()); {
+		first, n := next, 1
+		for first+n < len(outputs) && n < parallelism && outputs[first+n].TopicName() == outputs[first].TopicName() {
+			n++
 		}
+		workers.Each(n, n, func(i int) { errs[i] = write(first + i) })
+		for i, err := range errs[:n] {
+			b.Note(outputs[first+i].IsFallback(), err)
+			done(first+i, err)
+		}
+		next += n
 	}
-	return failed
 }
