@@ -37,6 +37,8 @@ struct Join {
     store: Store,
     results: Results,
     found: Found,
+    /// Of `pair_with_open_run`.
+    partners: Vec<Member>,
     /// For each run in `found`, whether a partner in it has had its first match.
     changed: Vec<bool>,
     /// Added to the metric "matched" in `finish`.
@@ -48,9 +50,10 @@ impl Transform for Join {
     const FIELDS: u32 = wasmill::KEY | wasmill::VALUE | wasmill::TIMESTAMP;
 
     fn new(config: &str) -> Result<Self, String> {
-        let (store, found, changed, buffer) = Default::default();
+        let (store, found, partners, changed, buffer) = Default::default();
         let config = Config::new(config)?;
-        Ok(Join { results: Results::new(&config.inputs), config, store, found, changed, matched: 0, buffer })
+        let results = Results::new(&config.inputs);
+        Ok(Join { results, config, store, found, partners, changed, matched: 0, buffer })
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
@@ -157,12 +160,15 @@ impl Join {
     /// Its result is that of `accept`.
     fn add(&mut self, id: Id, value: &[u8], out: &mut Output) -> bool {
         let (interval, at) = (self.config.interval, id.position.at);
-        Search::new(id, value, interval, &mut self.store).begin(&mut self.store, &mut self.found);
-        let status = if self.found.partners.is_empty() { Status::Unmatched } else { Status::Matched };
-        let spread = self.found.rest.is_none().then(|| interval.spread()); // a further step needs a run with the record's id
-        if !self.pair(id, value, Status::Unmatched, out) {
+        let search = Search::new(id, value, interval, &mut self.store);
+        let Some((status, is_complete)) = self
+            .pair_with_open_run(&search, id, value, out)
+            .map(|status| (status, true))
+            .or_else(|| self.begin_search(&search, id, value, out))
+        else {
             return false;
-        }
+        };
+        let spread = is_complete.then(|| interval.spread()); // a further step needs a run with the record's id
         let run = self.store.add(id, status, value, spread);
         if status == Status::Unmatched && self.config.outer[id.side] {
             Timer::Close.set(run, interval.closes(id.side, at), &mut self.buffer);
@@ -170,17 +176,47 @@ impl Join {
         if run.position == id.position {
             Timer::Remove.set(run, interval.expires(id.side, at), &mut self.buffer);
         }
-        spread.is_some()
+        is_complete
+    }
+
+    /// Emits all pairs of a new record and returns its status, unless that needs `begin_search`. It copies no run.
+    #[inline(always)]
+    fn pair_with_open_run(&mut self, search: &Search, id: Id, value: &[u8], out: &mut Output) -> Option<Status> {
+        let open = search.in_open_run(&mut self.store, &mut self.partners)?;
+        match self.partners.len() as u64 {
+            0 => return Some(Status::Unmatched),
+            matches if matches > self.config.max_matches => return None,
+            _ => self.matched += 1,
+        }
+        for partner in &self.partners {
+            let at = id.position.at.max(partner.position.at);
+            self.results.emit(Part::Bytes(id.key), id.side, value, partner.value(&open.bytes), at, out);
+            if partner.status == Status::Unmatched {
+                partner.set_matched(&mut open.bytes);
+                (open.changed, self.matched) = (true, self.matched + 1);
+            }
+        }
+        Some(Status::Matched)
+    }
+
+    /// Emits the first pairs of a new record. It returns the record's status and whether those were all, or `None` after a
+    /// rejection.
+    #[inline(never)]
+    fn begin_search(&mut self, search: &Search, id: Id, value: &[u8], out: &mut Output) -> Option<(Status, bool)> {
+        search.begin(&mut self.store, &mut self.found);
+        let status = if self.found.partners.is_empty() { Status::Unmatched } else { Status::Matched };
+        let is_complete = self.found.rest.is_none();
+        self.pair(id, value, Status::Unmatched, out).then_some((status, is_complete))
     }
 
     fn resume(&mut self, id: Id, cursor: Cursor, out: &mut Output) {
         let mut stored = self.store.get(id).expect("a search ends before its record is removed");
         let own = stored.run.members().next().expect("a run has a record");
-        let value = stored.run.value(own);
+        let value = own.value(&stored.run.bytes);
         Search::new(id, value, self.config.interval, &mut self.store).step(cursor, &mut self.store, &mut self.found);
         let is_first_match = own.status == Status::Unmatched && !self.found.partners.is_empty();
         if self.pair(id, value, own.status, out) && is_first_match {
-            stored.run.set_matched(own);
+            own.set_matched(&mut stored.run.bytes);
             self.store.put(id, stored);
         }
     }
@@ -203,9 +239,9 @@ impl Join {
         self.changed.resize(found.runs.len(), false);
         for (partner, index) in found.partners.drain(..) {
             let (run, at) = (&mut found.runs[index].run, id.position.at.max(partner.position.at));
-            self.results.emit(Part::Bytes(id.key), id.side, value, run.value(partner), at, out);
+            self.results.emit(Part::Bytes(id.key), id.side, value, partner.value(&run.bytes), at, out);
             if partner.status == Status::Unmatched {
-                run.set_matched(partner);
+                partner.set_matched(&mut run.bytes);
                 (self.changed[index], self.matched) = (true, self.matched + 1);
             }
         }
@@ -229,7 +265,7 @@ impl Join {
         }
         let (is_due, mut reported) = (|m: Member| closes(m).is_some_and(|at| at <= due), 0);
         for member in stored.run.members().filter(|&member| is_due(member)) {
-            self.results.emit(Part::Bytes(id.key), id.side, stored.run.value(member), b"null", due, out);
+            self.results.emit(Part::Bytes(id.key), id.side, member.value(&stored.run.bytes), b"null", due, out);
             self.store.put_mark(id.with(member.position));
             reported += 1;
         }
@@ -262,7 +298,7 @@ impl Join {
                 Status::Unmatched => {
                     if outer {
                         // The settings have changed since the record arrived.
-                        self.results.emit(Part::Bytes(id.key), id.side, stored.run.value(member), b"null", due, out);
+                        self.results.emit(Part::Bytes(id.key), id.side, member.value(&stored.run.bytes), b"null", due, out);
                     }
                     unmatched += 1;
                 }

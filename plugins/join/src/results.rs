@@ -25,11 +25,20 @@ impl Results {
         let values = if side == 0 { [own, other] } else { [other, own] };
         self.buffer.clear();
         for (prefix, value) in self.prefixes.iter().zip(values) {
-            self.buffer.extend_from_slice(prefix);
-            self.buffer.extend_from_slice(value.strip_prefix(b"\xef\xbb\xbf").unwrap_or(value).trim_ascii());
+            json::append(prefix, &mut self.buffer);
+            json::append(trimmed(value), &mut self.buffer);
         }
         self.buffer.push(b'}');
         let (value, headers) = (Part::Bytes(&self.buffer), Some(&[][..]));
         out.emit(&Emission { key, value, headers, timestamp: Some(at), ..Default::default() });
+    }
+}
+
+/// Removes a byte order mark and white space from valid JSON.
+#[inline(always)]
+fn trimmed(value: &[u8]) -> &[u8] {
+    match value {
+        [b'{', .., b'}'] => value,
+        _ => value.strip_prefix(b"\xef\xbb\xbf").unwrap_or(value).trim_ascii(),
     }
 }

@@ -38,6 +38,18 @@ pub enum Status {
     Reported = 2,
 }
 
+impl Status {
+    #[inline(always)]
+    fn of(byte: u8) -> Self {
+        match byte {
+            0 => Status::Unmatched,
+            1 => Status::Matched,
+            2 => Status::Reported,
+            _ => panic!("a stored record has an unknown status"),
+        }
+    }
+}
+
 /// A record in a run.
 #[derive(Clone, Copy)]
 pub struct Member {
@@ -46,7 +58,27 @@ pub struct Member {
     /// The indexes of its status, of its value and of the next record.
     start: usize,
     value: usize,
-    end: usize,
+    pub end: usize,
+}
+
+impl Member {
+    /// Reads the record at an index of a run whose records have headers.
+    #[inline(always)]
+    pub fn at(several: &[u8], start: usize) -> Option<Self> {
+        let header: &[u8; HEADER] = several.get(start..)?.first_chunk()?;
+        let length = u32::from_be_bytes(header[HEADER - 4..].try_into().expect("four bytes")) as usize;
+        let (position, value) = (Position::read(&header[1..]), start + HEADER);
+        Some(Member { status: Status::of(header[0]), position, start, value, end: value + length })
+    }
+
+    #[inline(always)]
+    pub fn value(self, run: &[u8]) -> &[u8] {
+        &run[self.value..self.end]
+    }
+
+    pub fn set_matched(self, run: &mut [u8]) {
+        run[self.start] = Status::Matched as u8;
+    }
 }
 
 /// Records in the order of their arrival.
@@ -57,6 +89,9 @@ pub struct Run {
 }
 
 impl Run {
+    /// The index of the first record that has a header.
+    pub const FIRST: usize = 1;
+
     /// Writes a run whose records have headers to empty `bytes`.
     pub fn begin(bytes: &mut Vec<u8>, position: Position, status: Status, value: &[u8]) {
         bytes.push(SEVERAL);
@@ -66,11 +101,6 @@ impl Run {
     /// The bytes of a run for a record that no run `takes`.
     pub fn of_one(status: Status, value: &[u8]) -> Vec<u8> {
         [&[status as u8], value].concat()
-    }
-
-    /// Reads a run whose records have headers.
-    pub fn of_several(bytes: Vec<u8>) -> Self {
-        Run { anchor: Run::anchor_of(&bytes), bytes }
     }
 
     #[inline(always)]
@@ -90,32 +120,19 @@ impl Run {
         header[9..17].copy_from_slice(&position.offset.to_be_bytes());
         header[17..].copy_from_slice(&(value.len() as u32).to_be_bytes());
         several.extend_from_slice(&header);
-        several.extend_from_slice(value);
+        json::append(value, several);
     }
 
     #[inline(always)]
     pub fn members(&self) -> impl Iterator<Item = Member> + '_ {
-        let status =
-            |start: usize| [Status::Unmatched, Status::Matched, Status::Reported][usize::from(self.bytes[start])];
-        let read = move |start: usize| {
-            let header = self.bytes.get(start..start + HEADER)?;
-            let length = u32::from_be_bytes(header[HEADER - 4..].try_into().expect("four bytes")) as usize;
-            let (position, value) = (Position::read(&header[1..]), start + HEADER);
-            Some(Member { status: status(start), position, start, value, end: value + length })
-        };
         let first = match self.bytes[0] {
-            SEVERAL => read(1),
-            _ => Some(Member { status: status(0), position: self.anchor, start: 0, value: 1, end: self.bytes.len() }),
+            SEVERAL => Member::at(&self.bytes, Run::FIRST),
+            status => {
+                let (status, position) = (Status::of(status), self.anchor);
+                Some(Member { status, position, start: 0, value: 1, end: self.bytes.len() })
+            }
         };
-        std::iter::successors(first, move |member| read(member.end))
-    }
-
-    pub fn value(&self, member: Member) -> &[u8] {
-        &self.bytes[member.value..member.end]
-    }
-
-    pub fn set_matched(&mut self, member: Member) {
-        self.bytes[member.start] = Status::Matched as u8;
+        std::iter::successors(first, move |member| Member::at(&self.bytes, member.end))
     }
 
     /// Gives the chosen records the status `Reported`.
@@ -125,7 +142,7 @@ impl Run {
             if chosen(member) {
                 Run::push(&mut new, member.position, Status::Reported, b"");
             } else {
-                Run::push(&mut new, member.position, member.status, self.value(member));
+                Run::push(&mut new, member.position, member.status, member.value(&self.bytes));
             }
         }
         self.bytes = new;

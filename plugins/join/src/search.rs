@@ -1,7 +1,7 @@
 //! Finds the stored partners of a record, in steps of a bounded size.
 
 use crate::config::Interval;
-use crate::run::{Member, Position, Status, RUN_BYTES};
+use crate::run::{Member, Position, Run, Status, RUN_BYTES};
 use crate::store::{Id, Layout, Newest, Store, Stored};
 
 /// One step visits at most this many records, and ends after reading or emitting this many bytes.
@@ -41,33 +41,39 @@ pub struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
+    #[inline(always)]
     pub fn new(id: Id<'a>, value: &[u8], interval: Interval, store: &mut Store) -> Self {
         let (earliest, latest) = interval.partners(id.side, id.position.at);
         let layout = store.layout(interval.spread());
         Search { id, own_bytes: 2 * id.key.len() + value.len(), earliest, latest, layout }
     }
 
-    /// Takes the first step.
+    /// Lists the partners, in the order of their positions, if the other side has at most an open run. It then returns that run.
     #[inline(always)]
-    pub fn begin(&self, store: &mut Store, found: &mut Found) {
-        (found.matches, found.rest) = (0, None);
-        let from = self.id.opposite((self.earliest - self.layout.spread).max(0));
-        match store.newest(from) {
-            Newest { open: None, sealed: 0 } if !self.layout.uncounted => (),
-            Newest { open: Some(run), sealed: 0 } if !self.layout.uncounted && self.own_bytes <= RUN_BYTES => {
-                for member in run.members().filter(|&m| self.is_partner(m)) {
-                    found.partners.push((member, 0));
-                }
-                found.partners.sort_unstable_by_key(|(member, _)| member.position);
-                found.matches = found.partners.len() as u64;
-                found.runs.push(Stored { run, is_open: true });
-            }
-            newest => {
-                store.discard(newest);
-                store.seal(from); // later, it could be sealed behind the cursor
-                self.step(Cursor { next: from.position, skip: 0, matches: 0 }, store, found);
-            }
+    pub fn in_open_run<'s>(&self, store: &'s mut Store, partners: &mut Vec<Member>) -> Option<&'s mut Newest> {
+        let newest = store.newest(self.id.opposite(0));
+        if newest.sealed > 0 || self.layout.uncounted || !newest.bytes.is_empty() && self.own_bytes > RUN_BYTES {
+            return None;
         }
+        partners.clear();
+        let mut start = Run::FIRST;
+        while let Some(member) = Member::at(&newest.bytes, start) {
+            if self.is_partner(member) {
+                partners.push(member);
+            }
+            start = member.end;
+        }
+        if partners.len() > 1 {
+            sort(partners);
+        }
+        Some(newest)
+    }
+
+    /// Takes the first step of any other search.
+    pub fn begin(&self, store: &mut Store, found: &mut Found) {
+        let from = self.id.opposite((self.earliest - self.layout.spread).max(0));
+        store.seal(from); // later, it could be sealed behind the cursor
+        self.step(Cursor { next: from.position, skip: 0, matches: 0 }, store, found);
     }
 
     /// Takes a step through the sealed runs.
@@ -83,7 +89,7 @@ impl<'a> Search<'a> {
                     found.rest = Some(Cursor { next: anchor, skip: index as u8, ..cursor });
                     break;
                 }
-                (visited, bytes) = (visited + 1, bytes + self.own_bytes + stored.run.value(member).len());
+                (visited, bytes) = (visited + 1, bytes + self.own_bytes + member.value(&stored.run.bytes).len());
                 if self.is_partner(member) {
                     cursor.matches += 1;
                     found.partners.push((member, found.runs.len()));
@@ -96,9 +102,15 @@ impl<'a> Search<'a> {
         found.matches = cursor.matches;
     }
 
+    #[inline(always)]
     fn is_partner(&self, member: Member) -> bool {
         member.status != Status::Reported
             && member.position.offset < self.id.position.offset
             && (self.earliest..=self.latest).contains(&member.position.at)
     }
+}
+
+#[inline(never)]
+fn sort(partners: &mut [Member]) {
+    partners.sort_unstable_by_key(|member| member.position);
 }

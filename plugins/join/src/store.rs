@@ -38,7 +38,7 @@ pub struct Id<'a> {
 
 impl<'a> Id<'a> {
     fn write_on(self, shelf: Shelf, to: &mut Vec<u8>) {
-        to.extend_from_slice(self.key);
+        json::append(self.key, to);
         to.extend_from_slice(&[0, self.side as u8 + shelf as u8]);
         match shelf {
             Shelf::Open => to.extend_from_slice(&[0; 16]),
@@ -83,25 +83,20 @@ pub struct Horizon {
     pub at: i64,
 }
 
-/// The open run of a join key and side, and the number of its sealed runs.
+/// The open run of a join key and side, and the number of its sealed runs, as the current call has left them.
+#[derive(Default)]
 pub struct Newest {
-    pub open: Option<Run>,
+    /// The open run; empty for none.
+    pub bytes: Vec<u8>,
     pub sealed: u32,
+    /// It differs from the state.
+    pub changed: bool,
 }
 
 /// A run and where it is stored.
 pub struct Stored {
     pub run: Run,
     pub is_open: bool,
-}
-
-/// A `Newest` that the current call has read.
-#[derive(Default)]
-struct Cached {
-    /// The open run; empty for none.
-    bytes: Vec<u8>,
-    sealed: u32,
-    changed: bool,
 }
 
 /// Reads and writes records. Open runs reach the state in `finish`, which must end each call.
@@ -112,7 +107,7 @@ pub struct Store {
     /// The memory of the last run that is no longer used.
     spare: Vec<u8>,
     /// By join key and side.
-    newest: Cache<Cached>,
+    newest: Cache<Newest>,
     layout: Option<Layout>,
 }
 
@@ -133,12 +128,6 @@ impl Store {
     /// Reuses the memory of a run.
     pub fn recycle(&mut self, run: Run) {
         self.spare = run.bytes;
-    }
-
-    pub fn discard(&mut self, newest: Newest) {
-        if let Some(run) = newest.open {
-            self.recycle(run);
-        }
     }
 
     fn read_sealed(&mut self, id: Id) -> Option<Vec<u8>> {
@@ -169,7 +158,7 @@ impl Store {
         Layout { spread, uncounted }
     }
 
-    /// Returns the index of the `Cached` for the join key and side of an id.
+    /// Returns the index of the `Newest` for the join key and side of an id.
     #[inline(always)]
     fn cached(&mut self, id: Id) -> usize {
         self.newest.find(id.key, id.side as i64).unwrap_or_else(|missing| self.load(missing, id))
@@ -181,18 +170,17 @@ impl Store {
         self.value.reserve((RUN_BYTES + 4).saturating_sub(self.value.len()));
         state::get_into(&self.key, &mut self.value);
         let (run, sealed) = self.value.split_last_chunk().unwrap_or((&[], &[0; 4]));
-        let index = self.newest.add(missing, id.key, id.side as i64, Cached::default);
+        let index = self.newest.add(missing, id.key, id.side as i64, Newest::default);
         let cached = self.newest.value(index);
-        run.clone_into(&mut cached.bytes);
+        json::assign(run, &mut cached.bytes);
         (cached.sealed, cached.changed) = (u32::from_be_bytes(*sealed), false);
         index
     }
 
-    /// Returns the `Cached` for a change.
+    /// Returns the `Newest` for a change.
     #[inline(always)]
-    fn changing(&mut self, id: Id) -> &mut Cached {
-        let index = self.cached(id);
-        let cached = self.newest.value(index);
+    fn changing(&mut self, id: Id) -> &mut Newest {
+        let cached = self.newest(id);
         cached.changed = true;
         cached
     }
@@ -222,14 +210,9 @@ impl Store {
     }
 
     #[inline(always)]
-    pub fn newest(&mut self, id: Id) -> Newest {
+    pub fn newest(&mut self, id: Id) -> &mut Newest {
         let index = self.cached(id);
-        let open = (!self.newest.value(index).bytes.is_empty()).then(|| {
-            let mut bytes = self.take_spare();
-            bytes.extend_from_slice(&self.newest.value(index).bytes);
-            Run::of_several(bytes)
-        });
-        Newest { open, sealed: self.newest.value(index).sealed }
+        self.newest.value(index)
     }
 
     /// Stores a record. It joins the open run if that has room and began at most `spread` from it. It returns the id of
@@ -273,13 +256,13 @@ impl Store {
 
     /// Returns the run with an id.
     pub fn get(&mut self, id: Id) -> Option<Stored> {
-        match self.newest(id) {
-            Newest { open: Some(run), .. } if run.anchor == id.position => Some(Stored { run, is_open: true }),
-            newest => {
-                self.discard(newest);
-                self.read_sealed(id).map(|bytes| sealed_run(id.position, bytes))
-            }
+        let open = &self.newest(id).bytes;
+        if open.is_empty() || Run::anchor_of(open) != id.position {
+            return self.read_sealed(id).map(|bytes| sealed_run(id.position, bytes));
         }
+        let mut bytes = self.take_spare();
+        bytes.extend_from_slice(&self.newest(id).bytes);
+        Some(Stored { run: Run { bytes, anchor: id.position }, is_open: true })
     }
 
     /// Replaces a run with the join key and side of an id.
