@@ -23,13 +23,13 @@ func (b *countingBase) Scan(from, to string, visit func(key, value []byte) bool)
 	return b.mapBase.Scan(from, to, visit)
 }
 
-// evenKeys returns a table whose stage "s" has the even keys below n, each as its own value.
+// evenKeys returns a table whose stage "s" has the even keys below n, each as its own value. Its usage is too large for it to load them all.
 func evenKeys(n int) (*Table, *countingBase) {
 	base := &countingBase{mapBase: mapBase{}}
 	for i := 0; i < n; i += 2 {
 		base.mapBase[prefixOf("s", kindValue)+string(numbered(i))] = append(appendHeader(nil, never), numbered(i)...)
 	}
-	return NewTable(base, Usage{Keys: int64(len(base.mapBase))}), base
+	return NewTable(base, Usage{Keys: int64(len(base.mapBase)), Bytes: defaultLimit}), base
 }
 
 func numbered(i int) []byte { return fmt.Appendf(nil, "%05d", i) }

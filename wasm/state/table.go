@@ -24,6 +24,11 @@ type Usage struct {
 	Keys     int64 // including timers and stream times
 }
 
+// memory is about the most that a table with all values takes.
+func (u Usage) memory() int64 {
+	return u.Bytes + u.Bytes/4 + u.Keys*(entryBytes+sortedBytes+2<<unitBits)
+}
+
 const (
 	// CheckpointBytes is half the size of the changes at which a table is full.
 	CheckpointBytes = 8 << 20
@@ -41,8 +46,10 @@ type Table struct {
 	usage   Usage
 	entries entrySet
 	limit   int // of Held
-	// complete says that the base was empty at first and no value has been evicted, so that a key without an entry is absent.
+	// complete says that every value of the base has an entry, so that a key without an entry is absent.
 	complete bool
+	// checkpointed rules out loadAll. After many deletions, a scan of the base takes as long as it did before them.
+	checkpointed bool
 
 	changed int       // bytes of the keys and values of dirty
 	dirty   []entryID // may also have entries that were removed since
@@ -291,7 +298,7 @@ func (t *Table) BorrowChanges() iter.Seq2[[]byte, []byte] {
 func (t *Table) Changed() int { return len(t.dirty) }
 
 // Checkpointed ends the changes, which the base must now contain. The values stay in memory unless the table is
-// nearly full.
+// nearly full. The first checkpoint loads the other values of a small state.
 func (t *Table) Checkpointed() {
 	t.Commit()
 	t.values.ahead.reset()
@@ -308,10 +315,35 @@ func (t *Table) Checkpointed() {
 	}
 	t.dirty, t.changed, t.undo, t.reads = nil, 0, undoLog{}, ascent{}
 	switch used, held := t.entries.usedBytes()+t.indexBytes(), t.Held(); {
+	case !t.complete && !t.checkpointed && t.usage.memory() < int64(t.limit/2):
+		t.loadAll()
 	case used >= t.limit/4*3:
 		t.compact(max(t.limit/2-t.indexBytes(), t.limit/4)) // the next scan may build the index again
 	case held >= t.limit || held > 4*used+maxChunkBytes:
 		t.compact(math.MaxInt)
+	}
+	t.checkpointed = true
+}
+
+// loadAll replaces the entries with those of the base, unless they would fill the table. No entry may be dirty or sorted.
+func (t *Table) loadAll() {
+	var all entrySet
+	fits := true
+	t.fail(t.base.Scan("", "\xff", func(key, value []byte) bool {
+		_, hash := all.find(key)
+		all.insert(key, hash, value)
+		fits = all.heldBytes() < t.limit/4*3 // the usage comes from a stored marker
+		return fits
+	}))
+	t.entries, t.complete = all, fits && t.err == nil
+	if t.complete {
+		t.noteOrders()
+	}
+}
+
+func (t *Table) noteOrders() {
+	for id := entryID(1); int(id) <= t.entries.count(); id++ {
+		t.noteOrder(id)
 	}
 }
 
@@ -329,8 +361,8 @@ func (t *Table) forgetOrders() {
 func (t *Table) compact(size int) {
 	t.complete = (t.entries.compact(size) || t.base == nil) && t.complete
 	t.forgetOrders()
-	for id := entryID(1); t.complete && int(id) <= t.entries.count(); id++ {
-		t.noteOrder(id)
+	if t.complete {
+		t.noteOrders()
 	}
 }
 

@@ -196,6 +196,44 @@ func TestTableWithAllValuesDoesNotReadItsBase(t *testing.T) {
 	}
 }
 
+// A restart or a new leader must not leave a small state in the base.
+func TestSmallStateReturnsToMemory(t *testing.T) {
+	for name, c := range map[string]struct {
+		limit    int
+		usage    func(Usage) Usage
+		complete bool
+	}{
+		"it fits":           {defaultLimit, func(u Usage) Usage { return u }, true},
+		"it is too large":   {10 << 10, func(u Usage) Usage { return u }, false},
+		"its usage is less": {10 << 10, func(Usage) Usage { return Usage{Keys: 1} }, false},
+	} {
+		base := &countingBase{mapBase: mapBase{}}
+		table := NewTable(base, Usage{})
+		for i := range 200 {
+			table.Stage("s").Put(numbered(i), numbered(i), 0)
+			table.Stage("s").SetTimer(numbered(i), int64(i+7))
+		}
+		maps.Insert(base.mapBase, table.Changes())
+		table = NewTable(base, c.usage(table.Usage()))
+		table.SetLimit(c.limit)
+		table.Checkpointed()
+		base.gets, base.scans = 0, 0
+		s := table.Stage("s")
+		key, value, _ := s.First(numbered(199), nil)
+		if _, found := s.Get([]byte("absent")); found || string(key) != "00199" || string(value) != "00199" || s.NextTimer() != 7 {
+			t.Errorf("%s: an absent key is found: %t; %q has %q; the first timer is at %d", name, found, key, value, s.NextTimer())
+		}
+		if c.complete != (base.gets+base.scans == 0) || table.Full() {
+			t.Errorf("%s: %d reads and %d scans of the base; the table holds %d bytes", name, base.gets, base.scans, table.Held())
+		}
+		table.SetLimit(defaultLimit)
+		base.scans = 0
+		if table.Checkpointed(); base.scans > 0 {
+			t.Errorf("%s: a later checkpoint has scanned the base", name)
+		}
+	}
+}
+
 func TestChangesFillATableWithAnyLimit(t *testing.T) {
 	for _, valueBytes := range []int{10, 1 << 20} {
 		table, size := NewTable(mapBase{}, Usage{}), 0
