@@ -247,8 +247,12 @@ func (m *maintainer) dropSegments() error {
 		return fmt.Errorf("retention of %s: %w", m.name, err)
 	}
 	if trimmed.Segments > 0 {
-		m.logger.Info("retention dropped segments", "segments", trimmed.Segments, "bytes", trimmed.Bytes,
-			"log_start_offset", m.marks.logStart.Load(), "local_start_offset", trimmed.StartOffset)
+		message, start := "retention dropped segments", m.marks.logStart.Load()
+		if start == 0 || start < trimmed.StartOffset { // they are in the tier store, or have no records
+			message = "deleted local segments that are no longer needed"
+		}
+		m.logger.Info(message, "segments", trimmed.Segments, "bytes", trimmed.Bytes,
+			"log_start_offset", start, "local_start_offset", trimmed.StartOffset)
 		m.machine.forgetCompacted(func() bool { return archived > 0 }) // the tier store has no aborted records
 	}
 	return nil
