@@ -33,6 +33,7 @@ func openPebble(fs vfs.FS, dir string, memory int64, logger *slog.Logger) (datab
 	// With the default of 2 MiB, a large copy has more files than may be open, and most reads have to open one.
 	o.TargetFileSizes[0], o.TargetFileSizes[1], o.TargetFileSizes[2] = 8<<20, 8<<20, 16<<20
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
+	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })
 	db, err := pebble.Open(dir, o)
 	if err != nil {
 		return nil, err
