@@ -13,9 +13,9 @@ derivations:
           key: value.auction
           value:
             price: value.price
-            rank1: if(value.price < 10000, 1, 0)
-            rank2: if(value.price >= 10000 and value.price < 1000000, 1, 0)
-            rank3: if(value.price >= 1000000, 1, 0)
+            rank1: if(value.price < 10000, 1)
+            rank2: if(value.price >= 10000 and value.price < 1000000, 1)
+            rank3: if(value.price >= 1000000, 1)
       - {module: aggregate, config: {size: 1d, fields: [price, rank1, rank2, rank3]}}
       - module: compute
         config:
@@ -23,9 +23,9 @@ derivations:
             auction: number(key)
             day: formatTime(value.start, '%Y-%m-%d')
             total_bids: value.count
-            rank1_bids: value.fields.rank1.sum
-            rank2_bids: value.fields.rank2.sum
-            rank3_bids: value.fields.rank3.sum
+            rank1_bids: value.fields.rank1.count
+            rank2_bids: value.fields.rank2.count
+            rank3_bids: value.fields.rank3.count
             min_price: value.fields.price.min
             max_price: value.fields.price.max
             avg_price: floor(value.fields.price.avg)
