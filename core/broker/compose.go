@@ -5,6 +5,8 @@ import (
 	"context"
 	"path"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/accounts"
@@ -72,7 +74,7 @@ func (a *assembly) compose() {
 	a.delays, a.lanes = intake.NewDelays(a.catalog), &intake.Lanes{Catalog: a.catalog}
 	to := produce.Destinations{
 		Catalog: a.catalog, Phases: request.Phases{Tracer: o.Tracer, Observer: o.Observer}, Image: meta.Image,
-		Leaders: a.leaders, Transactions: a.transactions, Note: a.note,
+		Leaders: a.leaders, Transactions: a.transactions, Note: a.note, Workers: semaphore.NewWeighted(produce.MaxRouteWorkers),
 	}
 	a.composeReconciler(to, shares)
 	a.writer = produce.NewWriter(&produce.Writer{

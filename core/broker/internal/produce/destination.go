@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
@@ -215,6 +217,8 @@ type Destinations struct {
 	Transactions Transactions
 	// Note proposes a fact that the metadata must have before a write.
 	Note func(context.Context, metadata.Command) error
+	// Workers holds the broker's MaxRouteWorkers.
+	Workers *semaphore.Weighted
 }
 
 // Topic implements transform.Topics.

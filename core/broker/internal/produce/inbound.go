@@ -26,6 +26,9 @@ import (
 //   - The pipeline's dead letters are made durable first, without a position. Another version may fail on other records,
 //     and a position would hide those. A retry after a failure between the two writes repeats the letters.
 
+// MaxRouteWorkers bounds the further goroutines with which a broker writes routed and derived records. No budget counts their stacks.
+const MaxRouteWorkers = 256
+
 // Inbound writes the output of pipelines to other topics.
 type Inbound struct {
 	Destinations
@@ -62,11 +65,23 @@ func (in Inbound) WriteDerived(
 ) error {
 	from := sender{Append: by, derives: true}
 	deliveries, err := in.prepare(ctx, from, outputs)
-	barrier.Write(deliveries, request.AppendParallelism, func(i int) error {
+	in.writeAll(from, deliveries, func(i int) error {
 		_, err := in.deliver(ctx, from, &deliveries[i])
 		return err
 	}, func(i int, err error) { done(outputs[i], err) })
 	return err
+}
+
+// writeAll is barrier.Write. It writes one delivery at a time if the broker has no workers to spare, or the sender has no
+// position: its retry would repeat every write that had succeeded beside a failed one.
+func (in Inbound) writeAll(from sender, deliveries []delivery, write func(i int) error, done func(i int, err error)) {
+	parallelism := min(len(deliveries), request.AppendParallelism)
+	if further := int64(parallelism - 1); further > 0 && len(from.Positions) > 0 && in.Workers.TryAcquire(further) {
+		defer in.Workers.Release(further)
+	} else {
+		parallelism = 1
+	}
+	barrier.Write(deliveries, parallelism, write, done)
 }
 
 // prepare runs outputs through the pipelines of their destinations. It writes nothing.

@@ -8,7 +8,6 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/transforms/barrier"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
@@ -74,15 +73,12 @@ func (r *produceRequest) route(ctx context.Context, deliveries []delivery, by pa
 	}
 	ctx, ph := r.Phases.Begin(ctx, request.PhaseRoute, "", request.AnyPartition)
 	defer func() { ph.End(err) }()
-	from, offsets, parallelism := r.sender(by), make([]int64, len(deliveries)), request.AppendParallelism
-	if len(by.Positions) == 0 { // a retry repeats every write that was made beside a failed one
-		parallelism = 1
-	}
-	barrier.Write(deliveries, parallelism, func(i int) (failure error) {
+	in, from, offsets := r.inbound(), r.sender(by), make([]int64, len(deliveries))
+	in.writeAll(from, deliveries, func(i int) (failure error) {
 		if err != nil && len(by.Positions) == 0 {
 			return err
 		}
-		offsets[i], failure = r.inbound().deliver(ctx, from, &deliveries[i])
+		offsets[i], failure = in.deliver(ctx, from, &deliveries[i])
 		return failure
 	}, func(i int, failure error) {
 		switch d := &deliveries[i]; {

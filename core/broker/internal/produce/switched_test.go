@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
@@ -115,6 +116,9 @@ func (c partlyRoutedWebhook) test(t *testing.T) {
 			return result.Partitions[0].Error
 		}
 		return err
+	}
+	if !p.b.Parts.Writer.Workers.TryAcquire(produce.MaxRouteWorkers) { // the appends then follow each other
+		t.Fatal("an idle broker has no workers")
 	}
 	appends := 0
 	p.onPhase.Store(new(func(name string) {
