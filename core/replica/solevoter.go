@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/raftstore/group"
+	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
 // overlapBytes is the size from which entries are synced while the next ones are written. Smaller ones take so little
@@ -304,12 +305,24 @@ func (v *soleVoter) writeAhead(log group.DeferringLog, stop <-chan struct{}) {
 	}
 }
 
-// beginTerm makes a term durable, unless there is one without an entry.
-func (v *soleVoter) beginTerm() (err error) {
+// beginTerm makes a term durable, unless there is one without an entry. A full disk only refuses the entries. The next attempt
+// then uses the same term, because SoleTerm has announced it.
+func (v *soleVoter) beginTerm() error {
 	if v.term > 0 {
 		return nil
 	}
-	if v.term, err = group.BeginTerm(v.r.stores.Stable, v.self); err != nil {
+	stable := v.r.stores.Stable
+	term, err := group.CurrentTerm(stable)
+	switch {
+	case err != nil:
+	case term == SoleTerm(v.r): // the disk became full before the vote
+		err = group.VoteInTerm(stable, term, v.self)
+	default:
+		term, err = group.BeginTerm(stable, v.self)
+	}
+	if err == nil {
+		v.term = term
+	} else if !vfs.IsFull(err) {
 		v.r.Fail(err)
 	}
 	return err

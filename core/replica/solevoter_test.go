@@ -103,6 +103,52 @@ func TestNothingFollowsWhatWasNotStored(t *testing.T) {
 	}
 }
 
+// fullStable refuses the writes of one key for lack of space.
+type fullStable struct {
+	raft.StableStore
+	key atomic.Value
+}
+
+func (s *fullStable) Set(key, value []byte) error {
+	if s.key.Load() == string(key) {
+		return syscall.ENOSPC
+	}
+	return s.StableStore.Set(key, value)
+}
+
+func (s *fullStable) SetUint64(key []byte, value uint64) error {
+	if s.key.Load() == string(key) {
+		return syscall.ENOSPC
+	}
+	return s.StableStore.SetUint64(key, value)
+}
+
+func TestFirstEntryOnAFullDiskFailsNoReplica(t *testing.T) {
+	for _, key := range []string{"CurrentTerm", "LastVoteCand"} {
+		r := newRig(t, vfs.NewMem())
+		stable := &fullStable{StableStore: r.stable}
+		r.raft, r.stable = false, stable
+		p := r.open()
+		announced := SoleTerm(p)
+		stable.key.Store(key)
+		for range 2 {
+			_, err := propose(t, p, "refused").Wait()
+			wantCode(t, err, errcode.DiskFull)
+			if err := p.WaitReady(t.Context()); err != nil {
+				t.Fatalf("%s: %v", key, err)
+			}
+		}
+		stable.key.Store("")
+		execute(t, p, "a")
+		var last raft.Log
+		index, _ := r.log.LastIndex()
+		if err := r.log.GetLog(index, &last); err != nil || last.Term != announced || r.machine.text() != "a" {
+			t.Errorf("%s: the state is %q in term %d, want term %d; %v", key, r.machine.text(), last.Term, announced, err)
+		}
+		r.close(p)
+	}
+}
+
 // TestNobodyWorksForOthersTwice: who has stored its own entry, and what came with it, is done, however many follow.
 func TestNobodyWorksForOthersTwice(t *testing.T) {
 	r := newRig(t, vfs.NewMem())

@@ -73,15 +73,22 @@ func BeginTerm(s raft.StableStore, self []byte) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	term++
+	if err := VoteInTerm(s, term+1, self); err != nil {
+		return 0, err
+	}
+	return term + 1, nil
+}
+
+// VoteInTerm is BeginTerm for a given term, in which no entry may have been stored. It can be repeated on a disk that was full.
+func VoteInTerm(s raft.StableStore, term uint64, self []byte) error {
 	if err := s.SetUint64([]byte(currentTermKey), term); err != nil {
-		return 0, fmt.Errorf("store term %d: %w", term, err)
+		return fmt.Errorf("store term %d: %w", term, err)
 	}
 	if err := s.SetUint64([]byte(voteTermKey), term); err != nil {
-		return 0, fmt.Errorf("store the vote in term %d: %w", term, err)
+		return fmt.Errorf("store the vote in term %d: %w", term, err)
 	}
 	if err := s.Set([]byte(voteCandidateKey), self); err != nil {
-		return 0, fmt.Errorf("store the vote in term %d: %w", term, err)
+		return fmt.Errorf("store the vote in term %d: %w", term, err)
 	}
-	return term, nil
+	return nil
 }
