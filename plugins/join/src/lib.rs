@@ -298,7 +298,14 @@ impl Join {
                 Status::Unmatched => {
                     if outer {
                         // The settings have changed since the record arrived.
-                        self.results.emit(Part::Bytes(id.key), id.side, member.value(&stored.run.bytes), b"null", due, out);
+                        self.results.emit(
+                            Part::Bytes(id.key),
+                            id.side,
+                            member.value(&stored.run.bytes),
+                            b"null",
+                            due,
+                            out,
+                        );
                     }
                     unmatched += 1;
                 }
