@@ -72,11 +72,12 @@ func (in Inbound) WriteDerived(
 	return err
 }
 
-// writeAll is barrier.Write. It writes one delivery at a time if the broker has no workers to spare, or the sender has no
-// position: its retry would repeat every write that had succeeded beside a failed one.
+// writeAll is barrier.Write. It writes one delivery at a time if the broker has no workers to spare, or if a write has no
+// position: a retry would repeat all those that were under way at a failure.
 func (in Inbound) writeAll(from sender, deliveries []delivery, write func(i int) error, done func(i int, err error)) {
 	parallelism := min(len(deliveries), request.AppendParallelism)
-	if further := int64(parallelism - 1); further > 0 && len(from.Positions) > 0 && in.Workers.TryAcquire(further) {
+	repeats := len(from.Positions) == 0 || slices.ContainsFunc(deliveries, func(d delivery) bool { return len(d.letters) > 0 })
+	if further := int64(parallelism - 1); further > 0 && !repeats && in.Workers.TryAcquire(further) {
 		defer in.Workers.Release(further)
 	} else {
 		parallelism = 1

@@ -15,18 +15,22 @@ func TestWorkersForRoutesAreBounded(t *testing.T) {
 	const senders, further = 40, request.AppendParallelism - 1
 	withPosition := sender{Append: partition.Append{Positions: []partition.Position{partition.OffsetPosition("origin", 1)}}}
 	for name, c := range map[string]struct {
-		from sender
-		want int32
+		from    sender
+		letters []delivery
+		want    int32
 	}{
-		"with a position":    {withPosition, senders + MaxRouteWorkers/further*further},
-		"without a position": {sender{}, senders},
+		"with a position":    {withPosition, nil, senders + MaxRouteWorkers/further*further},
+		"without a position": {sender{}, nil, senders},
+		"with dead letters":  {withPosition, make([]delivery, 1), senders},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			in := Inbound{Destinations: Destinations{Workers: semaphore.NewWeighted(MaxRouteWorkers)}}
 			var writing, written atomic.Int32
 			release := make(chan struct{})
 			for range senders {
-				go in.writeAll(c.from, make([]delivery, 64), func(int) error {
+				deliveries := make([]delivery, 64)
+				deliveries[63].letters = c.letters
+				go in.writeAll(c.from, deliveries, func(int) error {
 					writing.Add(1)
 					<-release
 					return nil
