@@ -120,6 +120,10 @@ type lineage struct {
 	others map[string]bool // names that have been declared beside it
 	slots  map[slot]bool   // that it has had
 	last   slot            // in the previous version; zero if that lacks the field
+	// rivals are the names that the field cannot have taken with its last slot. A redaction counts only those of the previous
+	// version, because a distant version that uses a name again must not expose the field. Other paths count all others.
+	rivals map[string]bool
+	hides  bool
 }
 
 // slot is what identifies a Protobuf field in the encoding.
@@ -135,8 +139,11 @@ func (m *member) slot() slot {
 	return slot{int(m.field.Number()), int(encodingOf(m.field)), m.field.IsMap()}
 }
 
-func newLineage(key string) *lineage {
-	return &lineage{key: key, names: map[string]bool{key: true}, others: map[string]bool{}, slots: map[slot]bool{}}
+func (f *renameFinder) newLineage(key string) *lineage {
+	return &lineage{
+		key: key, names: map[string]bool{key: true}, others: map[string]bool{}, slots: map[slot]bool{},
+		rivals: map[string]bool{}, hides: f.path.Use == Hidden,
+	}
 }
 
 // find returns the members that are the field. A name takes precedence over a number, because numbers get reused and
@@ -147,7 +154,7 @@ func (l *lineage) find(members []member) (found []member, certain bool) {
 		func(m *member) bool {
 			return l.names[m.name] || slices.ContainsFunc(m.aliases, func(alias string) bool { return l.names[alias] })
 		},
-		func(m *member) bool { return m.field != nil && m.slot() == l.last && !l.others[m.name] },
+		func(m *member) bool { return m.field != nil && m.slot() == l.last && !l.rivals[m.name] },
 	} {
 		for i := range members {
 			if is(&members[i]) {
@@ -188,8 +195,13 @@ func (l *lineage) note(found, members []member) {
 	if found == nil {
 		return
 	}
+	if l.hides {
+		clear(l.rivals)
+	}
 	for _, m := range members {
-		l.others[m.name] = l.others[m.name] || !l.names[m.name]
+		if !l.names[m.name] {
+			l.others[m.name], l.rivals[m.name] = true, true
+		}
 	}
 }
 
@@ -213,7 +225,7 @@ func (f *renameFinder) candidates(o object, key string, kin relatives) (found []
 	}
 	for _, side := range kin {
 		for _, doubt := range doubtsOf(side) {
-			l := newLineage(key)
+			l := f.newLineage(key)
 			for _, r := range slices.Backward(side) {
 				if r.doubt == "" || r.doubt == doubt {
 					l.advance(f.membersOf(r.object))
@@ -266,7 +278,7 @@ func (f *renameFinder) inside(inner, o object, key string, m member, kin relativ
 	own := m.objects()
 	all := []typeSet{typeSetOf(own)}
 	for i, side := range kin {
-		l := newLineage(key)
+		l := f.newLineage(key)
 		l.note([]member{m}, f.membersOf(o))
 		for _, r := range side {
 			for _, found := range l.advance(f.membersOf(r.object)) {
@@ -292,7 +304,7 @@ func (f *renameFinder) inside(inner, o object, key string, m member, kin relativ
 
 // wasText reports whether member m of o is text in an earlier version.
 func (f *renameFinder) wasText(o object, key string, m member, kin relatives) bool {
-	l := newLineage(key)
+	l := f.newLineage(key)
 	l.note([]member{m}, f.membersOf(o))
 	for _, r := range kin[0] {
 		if r.doubt != "" {

@@ -72,6 +72,8 @@ func TestRedactionsFollowProtobufNumbers(t *testing.T) {
 		{"both names listed", "mail em", []string{mail, "*" + em}, secret, ""},
 		{"renamed, then renumbered", "mail", []string{mail, em, "*message U{string em=2;}"}, secret, followed},
 		{"name used again later", "mail", []string{mail, "*" + em, "message U{string em=1; string mail=2;}"}, secret, followed},
+		{"old name used again later", "em", []string{"*" + mail, em, "message U{string em=1; string mail=2;}"}, `{"mail":"S"}`, `{"em"~:"S"}`},
+		{"renamed to the name of a removed sibling", "mail", []string{"message U{string mail=1; string em=2;}", mail, "*" + em}, secret, followed},
 		{"package renamed", "mail", []string{"package a;" + mail, "*package b;" + em}, secret, followed},
 		{"nested type renamed", "p.mail", []string{"message U{P p=1;}" + two, "*message U{repeated Q q=1;} message Q{string em=1;}"},
 			`{"q":[{"em":"S"}]}`, `{"p"~:[{"mail"~:"S"}]}`},
