@@ -67,26 +67,6 @@ type entry struct {
 	wake   chan struct{} // of who waits; gets one element when the entry is done, or is to be committed by who waits
 }
 
-// queue is a list of entries in the order in which they were proposed.
-type queue struct{ first, last *entry }
-
-func (q *queue) add(e *entry) {
-	if q.last == nil {
-		q.first = e
-	} else {
-		q.last.next = e
-	}
-	q.last = e
-}
-
-// join adds the entries of another queue.
-func (q *queue) join(other queue) {
-	if other.first != nil {
-		q.add(other.first)
-		q.last = other.last
-	}
-}
-
 func newSoleVoter(r *Replica, h *group.History, t group.Transport) *soleVoter {
 	v := &soleVoter{r: r, fsm: r.fsm, self: t.EncodePeer(r.options.ID, t.LocalAddr()), last: r.fsm.index}
 	v.servers, v.configured = h.Configuration()
