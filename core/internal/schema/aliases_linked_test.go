@@ -73,6 +73,30 @@ func TestListedAliasesAreFollowed(t *testing.T) {
 	}
 }
 
+// Only a redaction follows a number to the name of a removed sibling, on both sides of a link.
+func TestListedAliasOfAReusedNameOnlyMasks(t *testing.T) {
+	var versions []Version
+	for _, fields := range []string{"string mail=1; string note=2;", "string mail=1;", "string note=1;"} {
+		versions = append(versions, Version{Schema: compiled(t, Protobuf, `syntax="proto3";message M{`+fields+`}`)})
+	}
+	stay := Route{{Moves: []Move{Stay}}}
+	var source AliasList
+	source.Add(versions, stay, true)
+	for use, want := range map[Use]string{Hidden: `{"mail":1}`, Read: `{"note":1}`} {
+		p, _ := ParsePath("mail")
+		p.Use = use
+		aliases := Aliases{Paths: []Path{p}}
+		aliases.AddKnown(source.List(), stay, true)
+		got, err := []byte(`{"note":1}`), error(nil)
+		if renames := aliases.Renames(); renames != nil {
+			got, err = renames.AppendPlain(new(Scratch), nil, got)
+		}
+		if err != nil || strings.ReplaceAll(string(got), "\t", "") != want {
+			t.Errorf("use %v of %v: the stage sees %s, %v; want %s", use, source.List(), got, err, want)
+		}
+	}
+}
+
 func TestListedUnitChangeFailsAComparison(t *testing.T) {
 	var versions []Version
 	for i, unit := range []string{"millis", "micros"} { // the first is of unknown age

@@ -120,10 +120,14 @@ type lineage struct {
 	others map[string]bool // names that have been declared beside it
 	slots  map[slot]bool   // that it has had
 	last   slot            // in the previous version; zero if that lacks the field
-	// rivals are the names that the field cannot have taken with its last slot. A redaction counts only those of the previous
-	// version, because a distant version that uses a name again must not expose the field. Other paths count all others.
-	rivals map[string]bool
-	hides  bool
+	beside []member        // in the previous version
+	hides  bool            // the path is that of a redaction
+}
+
+// isSibling reports whether a name belongs to another field, although it has taken the field's last slot. A redaction counts
+// only the previous version, because a distant version that uses a name again must not expose the field.
+func (l *lineage) isSibling(name string) bool {
+	return l.others[name] && (!l.hides || slices.ContainsFunc(l.beside, func(m member) bool { return m.name == name }))
 }
 
 // slot is what identifies a Protobuf field in the encoding.
@@ -140,10 +144,7 @@ func (m *member) slot() slot {
 }
 
 func (f *renameFinder) newLineage(key string) *lineage {
-	return &lineage{
-		key: key, names: map[string]bool{key: true}, others: map[string]bool{}, slots: map[slot]bool{},
-		rivals: map[string]bool{}, hides: f.path.Use == Hidden,
-	}
+	return &lineage{key: key, names: map[string]bool{key: true}, others: map[string]bool{}, slots: map[slot]bool{}, hides: f.path.Use == Hidden}
 }
 
 // find returns the members that are the field. A name takes precedence over a number, because numbers get reused and
@@ -154,7 +155,7 @@ func (l *lineage) find(members []member) (found []member, certain bool) {
 		func(m *member) bool {
 			return l.names[m.name] || slices.ContainsFunc(m.aliases, func(alias string) bool { return l.names[alias] })
 		},
-		func(m *member) bool { return m.field != nil && m.slot() == l.last && !l.rivals[m.name] },
+		func(m *member) bool { return m.field != nil && m.slot() == l.last && !l.isSibling(m.name) },
 	} {
 		for i := range members {
 			if is(&members[i]) {
@@ -195,12 +196,10 @@ func (l *lineage) note(found, members []member) {
 	if found == nil {
 		return
 	}
-	if l.hides {
-		clear(l.rivals)
-	}
+	l.beside = members
 	for _, m := range members {
 		if !l.names[m.name] {
-			l.others[m.name], l.rivals[m.name] = true, true
+			l.others[m.name] = true
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 )
@@ -36,6 +37,7 @@ type Renames struct {
 		once     sync.Once
 		envelope []byte
 	}
+	lenient atomic.Pointer[Renames]
 }
 
 // ErrNeedsHistory is returned for a value whose type lacks a path or has a compared time there, by Renames that were made without a history.

@@ -80,7 +80,10 @@ func (v *view) showsText() bool { return v != nil && (v.text[ownStage] || v.text
 // Lenient returns a variant of r for values that have passed the stage before the registry changed. It leaves a doubtful field
 // or time unit as it is, unless a redaction may need the field. Its results are restored and encoded with r.
 func (r *Renames) Lenient() *Renames {
-	return &Renames{schema: r.schema, root: r.root.lenient(), marked: r.marked, hides: r.hides, aliases: r.aliases, err: r.err}
+	if r.lenient.Load() == nil {
+		r.lenient.Store(&Renames{schema: r.schema, root: r.root.lenient(), marked: r.marked, hides: r.hides, aliases: r.aliases, err: r.err})
+	}
+	return r.lenient.Load()
 }
 
 func (v *view) lenient() *view {

@@ -64,8 +64,7 @@ func (c *stageCodec) decodePlain(dst, value []byte) ([]byte, error) {
 	if err := c.findAliases(); err != nil {
 		return nil, err
 	}
-	aliases := c.aliases
-	convert := func() ([]byte, error) {
+	text, err := c.decodeRenamed(c.aliases, func(aliases *schema.Renames) ([]byte, error) {
 		if aliases != nil {
 			return aliases.AppendPlain(&c.scratch, dst, value)
 		}
@@ -73,12 +72,7 @@ func (c *stageCodec) decodePlain(dst, value []byte) ([]byte, error) {
 			return nil, err
 		}
 		return append(slices.Grow(dst, 1), value...), nil // an empty value must not become nil
-	}
-	text, err := c.decode(convert)
-	if c.passedBefore(err) {
-		aliases = aliases.Lenient()
-		text, err = c.decode(convert)
-	}
+	})
 	if unclear, ok := errors.AsType[*schema.RenameError](err); ok {
 		return nil, c.unclear(fmt.Errorf("cannot follow a field from its schema upstream: %w", unclear))
 	}

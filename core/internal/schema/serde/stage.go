@@ -156,7 +156,7 @@ func (c *stageCodec) decodeValue(dst, value []byte, known schema.Index) (text []
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot decode the value: %w", err)
 	}
-	convert := func() ([]byte, error) {
+	convert := func(renames *schema.Renames) ([]byte, error) {
 		s := c.selection(id, renames.Select)
 		if index = s.Index(&c.scratch, value, known); index != nil {
 			return s.AppendJSON(&c.scratch, dst, value, index)
@@ -167,18 +167,14 @@ func (c *stageCodec) decodeValue(dst, value []byte, known schema.Index) (text []
 		}
 		return renames.AppendJSON(&c.meter, dst, value)
 	}
-	if text, err = c.decode(convert); errors.Is(err, schema.ErrNeedsHistory) {
+	if text, err = c.decodeRenamed(renames, convert); errors.Is(err, schema.ErrNeedsHistory) {
 		if renames, err = c.consultHistory(id); err != nil {
 			return nil, nil, err
 		}
 		if c.selections[id] == nil { // an existing Selection stays, because earlier values of the run have only its fields
 			delete(c.selections, id)
 		}
-		text, err = c.decode(convert)
-	}
-	if c.passedBefore(err) {
-		renames = renames.Lenient()
-		text, err = c.decode(convert)
+		text, err = c.decodeRenamed(renames, convert)
 	}
 	if err != nil {
 		if unclear, ok := errors.AsType[*schema.RenameError](err); ok {
@@ -209,9 +205,13 @@ func InRepetition(ctx context.Context) context.Context {
 	return context.WithValue(ctx, repetitionKey{}, true)
 }
 
-// passedBefore reports whether err is a doubt that the registry has raised after an earlier attempt had passed the value.
-func (c *stageCodec) passedBefore(err error) bool {
-	return err != nil && c.ctx.Value(repetitionKey{}) != nil && errors.As(err, new(*schema.RenameError))
+// decodeRenamed converts a value. A repetition ignores the doubts that the registry has raised since the value first passed.
+func (c *stageCodec) decodeRenamed(renames *schema.Renames, convert func(*schema.Renames) ([]byte, error)) ([]byte, error) {
+	text, err := c.decode(func() ([]byte, error) { return convert(renames) })
+	if err != nil && c.ctx.Value(repetitionKey{}) != nil && errors.As(err, new(*schema.RenameError)) {
+		return c.decode(func() ([]byte, error) { return convert(renames.Lenient()) })
+	}
+	return text, err
 }
 
 // unclear applies Waits to the error about a field that may have been renamed.
