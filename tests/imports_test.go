@@ -83,9 +83,9 @@ var layers = map[string][]string{
 	"raftstore/boltlog":   {"raftstore/vfs", "raftstore/internal"},
 	"raftstore/stable":    {"raftstore/vfs", "raftstore/internal"},
 	"raftstore/snapshot":  {"raftstore/vfs"},
-	"raftstore/peer":      leaves,
-	"raftstore/transport": with(leaves, "raftstore/peer"),
-	"raftstore/group":     nil,
+	"raftstore/peer":      with(leaves, "raftstore/internal/recycle"),
+	"raftstore/transport": with(leaves, "raftstore/peer", "raftstore/internal/recycle"),
+	"raftstore/group":     {"raftstore/internal/recycle"},
 
 	"wasm/abi":        leaves,
 	"wasm/module":     with(leaves, "wasm/abi"),

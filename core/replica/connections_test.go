@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"fmt"
 	"math/rand"
 	"net"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/raftstore/group"
 	"github.com/wasmill/wasmill/raftstore/log"
@@ -92,6 +94,36 @@ func TestReplicasOutlastConnections(t *testing.T) {
 	ms.setMembers([]raft.ServerID{leader.id, "d"})
 	ms.write(3)
 	ms.expectEqual(ms.leader(), d)
+}
+
+// TestReusedMemoryReplicatesTheSameBytes: brokers reuse the memory of large entries. A slow follower and repeated calls still
+// need an entry after the leader has applied it. All batches have one size, because a log would refuse part of another batch.
+func TestReusedMemoryReplicatesTheSameBytes(t *testing.T) {
+	t.Parallel()
+	ms, b := startBrokers(t, func(*member) {})
+	for round := range 12 {
+		slow := ms.all[round%len(ms.all)].id
+		b.between.Set("", slow, peertest.Fault{HoldCalls: round%2 == 0, HoldAnswers: round%2 == 1})
+		var writers sync.WaitGroup
+		for w := range 4 {
+			writers.Go(func() {
+				for i := range 5 {
+					n := (round*4+w)*5 + i
+					p := Proposal{Op: "append", Data: recordtest.Opaque(1, 1, 20_000, byte(n)), Extensions: fmt.Append(nil, n)}
+					for _, m := range ms.all {
+						_, _ = m.r.Execute(t.Context(), p) // only the leader accepts it
+					}
+				}
+			})
+		}
+		writers.Wait()
+		b.between.Cut()
+		b.between.Heal()
+		ms.write(1)
+		for _, m := range ms.all { // the next round then begins with open pipelines
+			ms.expectEqual(ms.leader(), m)
+		}
+	}
 }
 
 // TestStalledLeaderIsReplaced: Raft's heartbeats do not wait for the disk. Those of a leader that cannot store anything

@@ -124,7 +124,7 @@ func (r *Replica) order() error {
 	var served snapshots
 	if records, ok := r.stores.Log.(RecordLog); ok {
 		served.Snapshots, served.log, served.r = r.stores.Snapshots, records, r
-		installs.SnapshotStore = &served
+		installs.SnapshotStore, o.ReuseEntries = &served, true
 	}
 	history, err := group.Open(o)
 	if err != nil {

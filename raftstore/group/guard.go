@@ -8,6 +8,8 @@ import (
 	"syscall"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/raftstore/internal/recycle"
 )
 
 // guard ends a group in order where raft would end the process: raft panics when the term cannot be stored,
@@ -146,7 +148,7 @@ func (l raftLog) StoreLogs(entries []*raft.Log) error {
 		return err
 	}
 	l.peers.configuration.appended(entries)
-	l.peers.payloads.recent.keep(entries, l.peers.leads())
+	l.peers.payloads.stored(entries, l.peers.leads())
 	return nil
 }
 
@@ -167,8 +169,15 @@ type raftFSM struct {
 	raft.FSM
 	*guard
 	payloads *payloads
-	applied  func() // called after entries were applied
-	ended    bool   // an entry could not be read
+	applied  func()          // called after entries were applied
+	ended    bool            // an entry could not be read
+	held     recycle.Buffers // of the entries that are being applied
+}
+
+func (f *raftFSM) release() {
+	f.held.Release()
+	clear(f.held)
+	f.held = f.held[:0]
 }
 
 // Apply implements raft.FSM.
@@ -177,6 +186,7 @@ func (f *raftFSM) Apply(entry *raft.Log) any {
 		return f.failed()
 	}
 	defer f.applied()
+	defer f.release()
 	return f.FSM.Apply(entry)
 }
 
@@ -186,7 +196,7 @@ func (f *raftFSM) ends(entry **raft.Log) bool {
 		f.ended = true
 		return true
 	}
-	whole, err := f.payloads.whole(*entry)
+	whole, err := f.payloads.whole(*entry, &f.held)
 	if err != nil {
 		f.fail(readFailure("the log", err))
 		f.ended = true
@@ -221,6 +231,7 @@ func (f *raftBatchingFSM) ApplyBatch(entries []*raft.Log) []any {
 		}
 		answers = append(answers, f.batching.ApplyBatch(rest[:n])...)
 		clear(rest[:n]) // raft keeps the slice
+		f.release()
 		rest = rest[n:]
 	}
 	if len(answers) > 0 {

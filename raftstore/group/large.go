@@ -2,8 +2,11 @@ package group
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/raftstore/internal/recycle"
 )
 
 // Raft reads up to 1,024 entries before it sends them, or hands them to the state machine, however large they are. So it
@@ -50,14 +53,49 @@ func getHead(log raft.LogStore, index uint64, out *raft.Log) error {
 type payloads struct {
 	log    raft.LogStore
 	recent unapplied
+	source bufferSource // nil unless memory is reused
 }
 
-// whole returns an entry with its data, which must not be changed.
-func (p *payloads) whole(e *raft.Log) (*raft.Log, error) {
+// bufferSource is a Transport whose memory can be reused.
+type bufferSource interface {
+	// TakeBuffer hands over the memory of the request that is being stored, given its last entry. It may return nil.
+	TakeBuffer(last *raft.Log) *recycle.Buffer
+}
+
+func newPayloads(o Options) *payloads {
+	p := &payloads{log: o.Log}
+	if o.ReuseEntries {
+		p.source, _ = o.Transport.(bufferSource)
+	}
+	return p
+}
+
+// stored keeps entries that the log has just stored.
+func (p *payloads) stored(entries []*raft.Log, leads bool) {
+	switch {
+	case leads && p.source != nil:
+		p.recent.keepCopies(entries, recycle.Get)
+	case leads:
+		p.recent.keepCopies(entries, func(n int) ([]byte, *recycle.Buffer) { return make([]byte, n), nil })
+	case p.source != nil && allCommands(entries): // Raft reads a configuration again after it has stored it
+		buffer := p.source.TakeBuffer(entries[len(entries)-1])
+		p.recent.keep(entries, buffer)
+		buffer.Release()
+	default:
+		p.recent.keep(entries, nil)
+	}
+}
+
+func allCommands(entries []*raft.Log) bool {
+	return !slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type != raft.LogCommand })
+}
+
+// whole returns an entry with its data, which must not be changed. The data is valid until held is released.
+func (p *payloads) whole(e *raft.Log, held *recycle.Buffers) (*raft.Log, error) {
 	if !isUnread(e) {
 		return e, nil
 	}
-	if whole := p.recent.get(e.Index, e.Term); whole != nil {
+	if whole := p.recent.get(e.Index, e.Term, held); whole != nil {
 		return whole, nil
 	}
 	whole := new(raft.Log)
@@ -76,25 +114,32 @@ func isGone(err error) bool {
 	return errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, errReplaced)
 }
 
-// cut reads the data of as many entries of a request as are sent at once, which are size bytes. rest is a request for those
-// behind them, nil if there are none.
-func (p *payloads) cut(a *raft.AppendEntriesRequest) (first, rest *raft.AppendEntriesRequest, size int, err error) {
-	one := *a
-	one.Entries = make([]*raft.Log, 0, len(a.Entries))
+// piece is a request whose entries have their data.
+type piece struct {
+	*raft.AppendEntriesRequest
+	size    int             // of that data
+	buffers recycle.Buffers // that hold it
+}
+
+// cut reads the data of as many entries of a request as are sent at once. rest is a request for those behind them, nil if there
+// are none.
+func (p *payloads) cut(a *raft.AppendEntriesRequest) (first piece, rest *raft.AppendEntriesRequest, err error) {
+	first.AppendEntriesRequest = new(*a)
+	first.Entries = make([]*raft.Log, 0, len(a.Entries))
 	for i, head := range a.Entries {
-		if size >= pieceBytes {
+		if first.size >= pieceBytes {
 			before, two := a.Entries[i-1], *a
 			// A follower takes what it has beyond these entries for committed too, if this index says so.
-			one.LeaderCommitIndex = min(a.LeaderCommitIndex, before.Index)
+			first.LeaderCommitIndex = min(a.LeaderCommitIndex, before.Index)
 			two.Entries, two.PrevLogEntry, two.PrevLogTerm = a.Entries[i:], before.Index, before.Term
-			return &one, &two, size, nil
+			return first, &two, nil
 		}
-		e, err := p.whole(head)
+		e, err := p.whole(head, &first.buffers)
 		if err != nil {
-			return nil, nil, 0, err
+			return piece{}, nil, err
 		}
-		size += payloadBytes(e)
-		one.Entries = append(one.Entries, e)
+		first.size += payloadBytes(e)
+		first.Entries = append(first.Entries, e)
 	}
-	return &one, nil, size, nil
+	return first, nil, nil
 }

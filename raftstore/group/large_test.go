@@ -35,11 +35,11 @@ func TestLargeEntriesAreReadInTurn(t *testing.T) {
 	}
 	index, term, pieces := a.PrevLogEntry, a.PrevLogTerm, 0
 	for rest := a; rest != nil; pieces++ {
-		var first *raft.AppendEntriesRequest
-		var size int
+		var first piece
 		var err error
-		first, rest, size, err = (&payloads{log: log}).cut(rest)
+		first, rest, err = (&payloads{log: log}).cut(rest)
 		mustDo(t, err)
+		size := first.size
 		if first.PrevLogEntry != index || first.PrevLogTerm != term {
 			t.Errorf("piece %d follows %d/%d, not %d/%d", pieces, first.PrevLogEntry, first.PrevLogTerm, index, term)
 		}
@@ -66,7 +66,7 @@ func TestLargeEntriesAreReadInTurn(t *testing.T) {
 func TestReplacedEntryIsNotSent(t *testing.T) {
 	log := heads{raft.NewInmemStore()}
 	mustDo(t, log.StoreLog(&raft.Log{Index: 1, Term: 2, Data: make([]byte, largeBytes+1)}))
-	if _, err := (&payloads{log: log}).whole(&raft.Log{Index: 1, Term: 1, Data: unread}); err == nil {
+	if _, err := (&payloads{log: log}).whole(&raft.Log{Index: 1, Term: 1, Data: unread}, nil); err == nil {
 		t.Error("an entry of another term is taken for it")
 	}
 }

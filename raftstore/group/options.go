@@ -37,6 +37,8 @@ type Options struct {
 	// SkipRestore is for a state machine that has restored the newest snapshot by itself: raft does not
 	// restore it again at the start, but takes index, term and configuration from it.
 	SkipRestore bool
+	// ReuseEntries lets the group reuse the memory of commands. Neither Log nor FSM may keep their Data or Extensions after a call.
+	ReuseEntries bool
 	// OnLeadership is called when this server becomes (true) or stops being (false) the leader, one call
 	// at a time, from a goroutine of the group. It must not wait for raft: raft does not begin to lead
 	// before the call that ended its last leadership has returned.

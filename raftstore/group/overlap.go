@@ -2,7 +2,6 @@ package group
 
 import (
 	"math"
-	"slices"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -49,7 +48,7 @@ func lastIndex(a *raft.AppendEntriesRequest) uint64 { return a.PrevLogEntry + ui
 // mayDefer reports whether entries cannot be committed without an acknowledgement that passes the gate. Raft's own entries are
 // synced at once, as they may change who votes.
 func (p *peers) mayDefer(entries []*raft.Log) bool {
-	return p.leads() && !slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type != raft.LogCommand }) &&
+	return p.leads() && allCommands(entries) &&
 		!IsOnlyVoter(p.raft.Load().GetConfiguration().Configuration(), raft.ServerID(p.sender.ID))
 }
 

@@ -71,7 +71,7 @@ const pushDelay = 5 * time.Millisecond
 func newPeers(o Options, failures *guard) *peers {
 	self := o.Transport.EncodePeer(o.ID, o.Transport.LocalAddr())
 	p := &peers{
-		Transport: o.Transport, guard: failures, payloads: &payloads{log: o.Log}, limit: o.CatchUp,
+		Transport: o.Transport, guard: failures, payloads: newPayloads(o), limit: o.CatchUp,
 		stable: o.Stable, heartbeat: o.Timing.Heartbeat,
 		stall: newStall(o.Timing.Heartbeat), followers: map[raft.ServerID]*follower{}, started: make(chan struct{}),
 		sender: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(o.ID), Addr: self},
@@ -147,8 +147,8 @@ func (p *peers) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raf
 	if err != nil {
 		return err
 	}
-	*args = *first
-	if args.PrevLogEntry == 0 { // outside a pipeline, other requests search for the follower's last entry
+	*args = *first.AppendEntriesRequest // Raft keeps the entries, so their buffers are not released
+	if args.PrevLogEntry == 0 {         // outside a pipeline, other requests search for the follower's last entry
 		p.holdIfIdle(id, args)
 	}
 	p.sending(id, args)
@@ -173,21 +173,21 @@ func (p *peers) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raf
 }
 
 // next is what is sent next of a request, and the rest of it. It waits as long as a server that is only catching up must.
-func (p *peers) next(to raft.ServerID, args *raft.AppendEntriesRequest) (first, rest *raft.AppendEntriesRequest, err error) {
+func (p *peers) next(to raft.ServerID, args *raft.AppendEntriesRequest) (first piece, rest *raft.AppendEntriesRequest, err error) {
 	if len(args.Entries) == 0 {
-		return args, nil, nil
+		return piece{AppendEntriesRequest: args}, nil, nil
 	}
-	first, rest, size, err := p.payloads.cut(args)
+	first, rest, err = p.payloads.cut(args)
 	if err != nil {
 		if !isGone(err) {
 			p.fail(readFailure("the log", err))
 		}
-		return nil, nil, err
+		return piece{}, nil, err
 	}
 	if p.outdated(args.Term) {
-		return nil, nil, errNotLeading
+		return piece{}, nil, errNotLeading
 	}
-	return first, rest, p.throttle(to, args.PrevLogEntry, size)
+	return first, rest, p.throttle(to, args.PrevLogEntry, first.size)
 }
 
 // outdated reports whether a term has ended on this server. Raft stops its replication goroutines asynchronously, so they

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/raftstore/internal/recycle"
 )
 
 // AppendEntriesPipeline implements raft.Transport.
@@ -90,13 +92,25 @@ func (p *peerPipeline) send(args *raft.AppendEntriesRequest, answer *raft.Append
 			return nil, err
 		}
 		p.peers.stall.wait()
-		p.peers.sending(p.to, first)
-		future, err := p.AppendPipeline.AppendEntries(first, answer)
+		p.peers.sending(p.to, first.AppendEntriesRequest)
+		future, err := p.sendPiece(first, answer)
 		if rest == nil || err != nil {
 			return future, err
 		}
 		args, answer = rest, new(raft.AppendEntriesResponse) // raft reads every answer with its request
 	}
+}
+
+// bufferedPipeline is a pipeline that releases the memory of entries when it no longer needs it.
+type bufferedPipeline interface {
+	AppendBuffered(*raft.AppendEntriesRequest, *raft.AppendEntriesResponse, recycle.Buffers) (raft.AppendFuture, error)
+}
+
+func (p *peerPipeline) sendPiece(one piece, answer *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if buffered, ok := p.AppendPipeline.(bufferedPipeline); ok {
+		return buffered.AppendBuffered(one.AppendEntriesRequest, answer, one.buffers)
+	}
+	return p.AppendPipeline.AppendEntries(one.AppendEntriesRequest, answer)
 }
 
 // passAnswers hands a follower's answers to raft, in order, each when the leader has synced the entries that it is about.

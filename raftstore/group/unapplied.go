@@ -1,12 +1,13 @@
 package group
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 	"sync"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/raftstore/internal/recycle"
 )
 
 // unappliedBytes bounds the entries that one group keeps in memory.
@@ -21,51 +22,74 @@ func keptBytes(e *raft.Log) int { return 128 + payloadBytes(e) }
 // An entry is looked up by the index and the term that the log has given for it. These two decide its content (Log Matching,
 // section 5.3 of the Raft paper), so truncations and snapshots cannot make an answer wrong. Safe for concurrent use.
 type unapplied struct {
-	mu      sync.Mutex  // covers the fields below; no entry is copied under it
-	entries []*raft.Log // by ascending index; they do not change
+	mu      sync.Mutex // covers the fields below; no entry is copied under it
+	entries []*kept    // by ascending index; they do not change
 	bytes   int
+}
+
+// kept is an entry with one reference to its memory.
+type kept struct {
+	raft.Log
+	buffer *recycle.Buffer
 }
 
 func payloadBytes(e *raft.Log) int { return len(e.Data) + len(e.Extensions) }
 
-// keep takes entries that were just stored, as far as there is room. Borrowed ones are copied: a proposal's bytes go back to
-// its request when a majority has them, while a slower follower may still be sent them.
-func (u *unapplied) keep(entries []*raft.Log, borrowed bool) {
+// keep takes the entries that a follower has just stored, as far as there is room. It retains buffer, which holds them all.
+func (u *unapplied) keep(entries []*raft.Log, buffer *recycle.Buffer) {
 	for _, e := range entries {
-		if e.Type != raft.LogCommand || keptBytes(e) > unappliedBytes {
+		if isKept(e) {
+			if buffer.Retain(); !u.add(&kept{*e, buffer}) {
+				return
+			}
+		}
+	}
+}
+
+// keepCopies is keep for a leader. A proposal's bytes go back to its request when a majority has them, while a slower follower
+// may still be sent them.
+func (u *unapplied) keepCopies(entries []*raft.Log, allocate func(int) ([]byte, *recycle.Buffer)) {
+	for _, e := range entries {
+		if !isKept(e) {
 			continue
 		}
-		own := *e
-		if borrowed {
-			own.Data, own.Extensions = bytes.Clone(e.Data), bytes.Clone(e.Extensions)
-		}
-		if !u.add(&own) {
+		data, buffer := allocate(len(e.Data))
+		own := &kept{*e, buffer}
+		own.Data, own.Extensions = append(data[:0], e.Data...), slices.Clone(e.Extensions)
+		if !u.add(own) {
 			return
 		}
 	}
 }
 
-// add reports whether there was room for an entry. It replaces those that were truncated for it.
-func (u *unapplied) add(e *raft.Log) bool {
+func isKept(e *raft.Log) bool { return e.Type == raft.LogCommand && keptBytes(e) <= unappliedBytes }
+
+// add takes over an entry, and reports whether there was room for it. It replaces those that were truncated for it.
+func (u *unapplied) add(e *kept) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	i, _ := u.searchLocked(e.Index)
 	u.deleteLocked(i, len(u.entries))
-	if u.bytes+keptBytes(e) > unappliedBytes {
+	if u.bytes+keptBytes(&e.Log) > unappliedBytes {
+		e.buffer.Release()
 		return false
 	}
-	u.entries, u.bytes = append(u.entries, e), u.bytes+keptBytes(e)
+	u.entries, u.bytes = append(u.entries, e), u.bytes+keptBytes(&e.Log)
 	return true
 }
 
-// get returns an entry, which must not be changed, or nil.
-func (u *unapplied) get(index, term uint64) *raft.Log {
+// get returns an entry, which must not be changed, or nil. It adds a reference to the entry's memory to held.
+func (u *unapplied) get(index, term uint64, held *recycle.Buffers) *raft.Log {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if i, found := u.searchLocked(index); found && u.entries[i].Term == term {
-		return u.entries[i]
+	i, found := u.searchLocked(index)
+	if !found || u.entries[i].Term != term {
+		return nil
 	}
-	return nil
+	e := u.entries[i]
+	e.buffer.Retain()
+	held.Add(e.buffer)
+	return &e.Log
 }
 
 // dropBefore forgets the entries before an index.
@@ -85,12 +109,13 @@ func (u *unapplied) dropAfter(index uint64) {
 }
 
 func (u *unapplied) searchLocked(index uint64) (i int, found bool) {
-	return slices.BinarySearchFunc(u.entries, index, func(e *raft.Log, index uint64) int { return cmp.Compare(e.Index, index) })
+	return slices.BinarySearchFunc(u.entries, index, func(e *kept, index uint64) int { return cmp.Compare(e.Index, index) })
 }
 
 func (u *unapplied) deleteLocked(from, to int) {
 	for _, e := range u.entries[from:to] {
-		u.bytes -= keptBytes(e)
+		u.bytes -= keptBytes(&e.Log)
+		e.buffer.Release()
 	}
 	if from == 0 && to < len(u.entries) { // moving the rest for each applied entry would take quadratic time
 		clear(u.entries[:to])

@@ -5,30 +5,36 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/raftstore/internal/recycle"
 )
 
 func largeEntry(index, term uint64) *raft.Log {
 	return &raft.Log{Index: index, Term: term, Data: make([]byte, unappliedBytes/4)}
 }
 
+func peek(u *unapplied, index, term uint64) *raft.Log {
+	return u.get(index, term, new(recycle.Buffers))
+}
+
 func TestBorrowedEntriesAreCopied(t *testing.T) {
 	var u unapplied
 	e := largeEntry(1, 1)
-	u.keep([]*raft.Log{e}, true)
+	u.keepCopies([]*raft.Log{e}, recycle.Get)
 	e.Data[0] = 1 // the next request
-	if u.get(1, 1).Data[0] != 0 {
+	if peek(&u, 1, 1).Data[0] != 0 {
 		t.Error("a follower would be sent the bytes of another request")
 	}
 }
 
 func TestReplacedEntriesAreNotServed(t *testing.T) {
 	var u unapplied
-	u.keep([]*raft.Log{largeEntry(1, 1), largeEntry(2, 1), largeEntry(3, 1)}, false)
-	if u.get(2, 2) != nil {
+	u.keep([]*raft.Log{largeEntry(1, 1), largeEntry(2, 1), largeEntry(3, 1)}, nil)
+	if peek(&u, 2, 2) != nil {
 		t.Error("an entry of another term is served")
 	}
-	u.keep([]*raft.Log{largeEntry(2, 2)}, false)
-	if u.get(1, 1) == nil || u.get(2, 2) == nil || len(u.entries) != 2 {
+	u.keep([]*raft.Log{largeEntry(2, 2)}, nil)
+	if peek(&u, 1, 1) == nil || peek(&u, 2, 2) == nil || len(u.entries) != 2 {
 		t.Errorf("after a truncation %d entries are kept", len(u.entries))
 	}
 }
@@ -36,18 +42,42 @@ func TestReplacedEntriesAreNotServed(t *testing.T) {
 func TestUnappliedEntriesAreBounded(t *testing.T) {
 	var u unapplied
 	for index := range uint64(10) {
-		u.keep([]*raft.Log{largeEntry(1+index, 1)}, false)
+		u.keep([]*raft.Log{largeEntry(1+index, 1)}, nil)
 	}
 	if each := keptBytes(largeEntry(1, 1)); u.bytes != unappliedBytes/each*each {
 		t.Errorf("%d bytes are kept", u.bytes)
 	}
-	if u.dropBefore(2); u.get(1, 1) != nil || u.get(2, 1) == nil || u.get(3, 1) == nil {
+	if u.dropBefore(2); peek(&u, 1, 1) != nil || peek(&u, 2, 1) == nil || peek(&u, 3, 1) == nil {
 		t.Error("not those that were applied are dropped")
 	}
-	if u.dropAfter(2); u.get(2, 1) == nil || u.get(3, 1) != nil {
+	if u.dropAfter(2); peek(&u, 2, 1) == nil || peek(&u, 3, 1) != nil {
 		t.Error("not those that are uncommitted are dropped")
 	}
 	if u.dropBefore(math.MaxUint64); u.bytes != 0 {
 		t.Errorf("%d bytes are left", u.bytes)
 	}
+}
+
+// The entries of one request share a buffer, which is released with the last entry or reader.
+func TestKeptEntriesHoldTheirMemory(t *testing.T) {
+	var u unapplied
+	_, buffer := recycle.Get(1 << 20)
+	expect := func(when string, want int) {
+		t.Helper()
+		if got := buffer.References(); got != want {
+			t.Fatalf("%s: %d references, want %d", when, got, want)
+		}
+	}
+	u.keep([]*raft.Log{largeEntry(1, 1), {Index: 2, Type: raft.LogNoop}, largeEntry(3, 1), largeEntry(4, 1), largeEntry(5, 1)}, buffer)
+	expect("three entries fit", 1+3)
+	var held recycle.Buffers
+	u.get(1, 1, &held)
+	u.get(3, 2, &held)
+	expect("one is read", 1+3+1)
+	u.keep([]*raft.Log{largeEntry(4, 2)}, nil)
+	expect("one is replaced", 1+2+1)
+	u.dropBefore(math.MaxUint64)
+	expect("all are applied", 1+1)
+	held.Release()
+	expect("the reader has finished", 1)
 }

@@ -37,6 +37,9 @@ type Call struct {
 	// Done is called once, with the answer, which belongs to it, or an error; but not after Cancel has taken the call
 	// back. The connection's own goroutine calls it: it must not block.
 	Done func(answer []byte, err error)
+	// Sent, unless nil, is called when the connection no longer reads Payload, except after Cancel or an error of Send. It must
+	// not block.
+	Sent func()
 
 	message   message
 	cost      int64
@@ -90,7 +93,7 @@ func (c *Conn) Send(ctx context.Context, call *Call) error {
 		return c.failure(ErrUnreachable, c.err)
 	}
 	c.last++
-	call.message = message{header: header{kind: kindCall, id: c.last, service: call.Service}, parts: call.Payload, stream: call.Stream}
+	call.message = message{header: header{kind: kindCall, id: c.last, service: call.Service}, parts: call.Payload, stream: call.Stream, sent: call.Sent}
 	c.calls[c.last] = call
 	c.out.send(&call.message) // if the outbox is closed, the connection ends, and all calls with it
 	return nil
@@ -228,10 +231,11 @@ func (c *Conn) reason() error {
 func (c *Conn) read() error {
 	in := newInbox(c.pulse.reader(c.conn), c.admit)
 	for {
-		h, payload, err := in.next()
+		m, err := in.next()
 		if err != nil {
 			return err
 		}
+		h, payload := m.header, m.payload
 		switch h.kind {
 		case kindPong:
 		case kindAnswer, kindFailure, kindRefusal:

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+
+	"github.com/wasmill/wasmill/raftstore/internal/recycle"
 )
 
 // MaxPayload is the most bytes that a call, or its answer, may have: the largest module, and what is said about it.
@@ -69,13 +71,14 @@ type inbox struct {
 	r *bufio.Reader
 	// admit decides whether a message may come, before there is memory for it. An error ends the connection.
 	admit   func(header) error
-	partial map[uint64]*partial // by id
+	partial map[uint64]*incoming // by id
 }
 
-// partial is a message whose rest is still to come.
-type partial struct {
+// incoming is a message that is being read, or has been read.
+type incoming struct {
 	header  header // of its first frame
 	payload []byte
+	buffer  *recycle.Buffer // of payload, if it is a call
 	got     int
 }
 
@@ -83,45 +86,49 @@ type partial struct {
 const readBuffer = 16 << 10
 
 func newInbox(r io.Reader, admit func(header) error) *inbox {
-	return &inbox{r: bufio.NewReaderSize(r, readBuffer), admit: admit, partial: map[uint64]*partial{}}
+	return &inbox{r: bufio.NewReaderSize(r, readBuffer), admit: admit, partial: map[uint64]*incoming{}}
 }
 
-// next returns the next message that is complete. The payload belongs to the caller.
-func (in *inbox) next() (header, []byte, error) {
+// next returns the next message that is complete. It belongs to the caller.
+func (in *inbox) next() (*incoming, error) {
 	for {
 		var b [headerSize]byte
 		if _, err := io.ReadFull(in.r, b[:]); err != nil {
-			return header{}, nil, err
+			return nil, err
 		}
 		h := decodeHeader(b[:])
 		if err := h.check(); err != nil {
-			return header{}, nil, err
+			return nil, err
 		}
 		p, err := in.message(h)
 		if err != nil {
-			return header{}, nil, err
+			return nil, err
 		}
 		if _, err := io.ReadFull(in.r, p.payload[p.got:p.got+int(h.size)]); err != nil {
-			return header{}, nil, err
+			return nil, err
 		}
 		if p.got += int(h.size); p.got == len(p.payload) {
 			delete(in.partial, h.id)
-			return p.header, p.payload, nil
+			return p, nil
 		}
 	}
 }
 
 // message is what a frame is a part of.
-func (in *inbox) message(h header) (*partial, error) {
+func (in *inbox) message(h header) (*incoming, error) {
 	if h.kind >= kindCancel {
-		return &partial{header: h}, nil
+		return &incoming{header: h}, nil
 	}
 	p := in.partial[h.id]
 	if p == nil {
 		if err := in.admit(h); err != nil {
 			return nil, err
 		}
-		p = &partial{header: h, payload: make([]byte, h.total)}
+		if p = (&incoming{header: h}); h.kind == kindCall {
+			p.payload, p.buffer = recycle.Get(int(h.total))
+		} else {
+			p.payload = make([]byte, h.total)
+		}
 		if h.size < h.total {
 			in.partial[h.id] = p
 		}

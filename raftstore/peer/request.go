@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/raftstore/internal/recycle"
 )
 
 // Request is a call that another broker has made. It must be answered, once: by Answer, Fail, Refuse or Go, which do not
@@ -19,6 +20,8 @@ type Request struct {
 	Service uint8
 	// Payload belongs to who gets the request, for good.
 	Payload []byte
+	// Buffer lets the owner of Payload return it for reuse, which is optional.
+	Buffer *recycle.Buffer
 
 	served *served
 	id     uint64
@@ -156,11 +159,11 @@ func (s *served) read() error {
 	in := newInbox(s.pulse.reader(s.conn), s.admit)
 	pong := &message{complete: true}
 	for {
-		h, payload, err := in.next()
+		m, err := in.next()
 		if err != nil {
 			return err
 		}
-		switch h.kind {
+		switch h := m.header; h.kind {
 		case kindPing:
 			if s.out.isComplete(pong) { // else one is on its way: who does not read gets no more
 				pong = &message{header: header{kind: kindPong}}
@@ -174,7 +177,7 @@ func (s *served) read() error {
 			}
 		case kindCall:
 			s.node.calls.Add(1)
-			s.node.dispatch(&Request{From: s.from, Service: h.service, Payload: payload, served: s, id: h.id, cost: cost(len(payload))})
+			s.node.dispatch(&Request{From: s.from, Service: h.service, Payload: m.payload, Buffer: m.buffer, served: s, id: h.id, cost: cost(len(m.payload))})
 		default:
 			return fmt.Errorf("unexpected message of kind %d on an inbound connection", h.kind)
 		}

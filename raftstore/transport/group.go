@@ -14,9 +14,10 @@ import (
 
 // Group is the transport of one Raft group. The address of a server is its id. Safe for concurrent use.
 type Group struct {
-	network *Network
-	name    string
-	calls   chan raft.RPC // to raft
+	network  *Network
+	name     string
+	calls    chan raft.RPC // to raft
+	arrivals arrivals
 
 	acknowledged func(from raft.ServerID, args *raft.AppendEntriesRequest)
 

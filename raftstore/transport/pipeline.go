@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/wasmill/wasmill/raftstore/internal/recycle"
 	"github.com/wasmill/wasmill/raftstore/peer"
 )
 
@@ -71,6 +72,12 @@ func (g *Group) AppendEntriesPipeline(to raft.ServerID, _ raft.ServerAddress) (r
 
 // AppendEntries implements raft.AppendPipeline. It waits while too many calls are not answered.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	return p.AppendBuffered(args, resp, nil)
+}
+
+// AppendBuffered is AppendEntries that takes over references to the memory of the entries. The future keeps them until it is
+// answered. Each call has its own, because a repeated call can still be waiting when the first one is answered.
+func (p *pipeline) AppendBuffered(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, buffers recycle.Buffers) (raft.AppendFuture, error) {
 	select {
 	case p.slots <- struct{}{}:
 	case <-p.ctx.Done(): // the pipeline has failed, or the group is closed
@@ -78,7 +85,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	}
 	p.sending.Lock()
 	defer p.sending.Unlock()
-	f := &future{args: args, resp: resp, start: time.Now(), done: make(chan struct{})}
+	f := &future{args: args, resp: resp, buffers: buffers, start: time.Now(), done: make(chan struct{})}
 	p.mu.Lock()
 	conn, err := p.conn, p.err
 	if err == nil {
@@ -89,12 +96,13 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 		return nil, err
 	}
 	if conn != nil {
+		buffers.Retain()
 		p.send(conn, f)
 	}
 	return f, nil
 }
 
-// send sends the call of a future. The caller holds sending.
+// send sends the call of a future. The caller holds sending, and has retained the future's buffers for the call.
 func (p *pipeline) send(conn *peer.Conn, f *future) {
 	if err := p.trySend(conn, f); err != nil {
 		p.lost(conn)
@@ -111,6 +119,7 @@ func (p *pipeline) trySend(conn *peer.Conn, f *future) error {
 		return err
 	}
 	call := p.group.appendCall(f.args)
+	call.Sent = f.buffers.Release
 	call.Done = func(answer []byte, err error) {
 		p.room.Release(size)
 		if err != nil {
@@ -167,6 +176,7 @@ func (p *pipeline) sendAgain() bool {
 	var left []*future
 	for _, f := range p.queue {
 		if !f.answered {
+			f.buffers.Retain()
 			left = append(left, f)
 		}
 	}
@@ -210,6 +220,7 @@ func (p *pipeline) answered(f *future, answer []byte) {
 	}
 	p.failures = 0
 	f.answered = true
+	f.buffers.Release()
 	if f.resp.Success {
 		p.group.acknowledged(p.to, f.args)
 	}
@@ -242,6 +253,7 @@ func (p *pipeline) Close() error {
 type future struct {
 	args     *raft.AppendEntriesRequest
 	resp     *raft.AppendEntriesResponse
+	buffers  recycle.Buffers
 	start    time.Time
 	answered bool // under pipeline.mu
 	done     chan struct{}

@@ -17,10 +17,13 @@ func (g *Group) serve(r *peer.Request, rpc raft.RPC, encode func(answer any) []b
 	if g.ctx.Err() != nil {
 		return ErrClosed
 	}
+	last := g.arrivals.add(rpc.Command, r.Buffer)
 	if err := g.toRaft(rpc); err != nil {
+		g.arrivals.take(last)
 		return err
 	}
 	g.waiting.Go(func() {
+		defer g.arrivals.take(last)
 		select {
 		case a := <-answers:
 			if a.Error != nil {
