@@ -28,7 +28,7 @@ const (
 	// A frame's memory starts at firstPart and grows by frameGrowth, so a client must send bytes to occupy it.
 	firstPart   = 64 << 10
 	frameGrowth = 16
-	// For earnedFor after a frame, the next one may start at earnedGrowth times its size, which saves a producer the copies.
+	// For earnedFor after a frame, the next one may start at earnedGrowth times the recent size, which saves a producer the copies.
 	earnedGrowth = 4
 	earnedFor    = time.Second
 
@@ -58,7 +58,7 @@ type conn struct {
 	last      chan struct{} // closed when the latest request is done
 	pipelined bool          // the latest request lets the next one overlap
 	requests  uint64
-	lastSize  int             // of the previous frame
+	recent    int             // see recentSize
 	latest    time.Time       // when the latest request arrived
 	wanted    context.Context // of abandonable requests
 	present   context.Context // of waiting requests; ends with open, or earlier if the client has hung up
@@ -246,7 +246,8 @@ func (c *conn) admit(a *API, r *Request) (err error) {
 // receive reads and decodes the rest of a request.
 func (c *conn) receive(a *API, r *Request) (Finish, error) {
 	m, size := &r.memory, r.size-prefixBytes
-	first := m.begin(size, c.lastSize, r.began.Sub(c.latest))
+	pause := r.began.Sub(c.latest)
+	first := m.begin(size, c.recent, pause)
 	for had := 0; had < size; had = len(m.data) {
 		if err := m.grow(c.open, min(size, max(first, had*frameGrowth))); err != nil {
 			return nil, err
@@ -255,7 +256,7 @@ func (c *conn) receive(a *API, r *Request) (Finish, error) {
 			return nil, err
 		}
 	}
-	if c.lastSize = size; !a.serves(r.Version) {
+	if c.recent = recentSize(size, c.recent, pause); !a.serves(r.Version) {
 		r.Version = 0
 		return unsupportedVersions, nil
 	}

@@ -73,6 +73,14 @@ func (m *frameMemory) classOf(n int) (class int, pooled bool) {
 	return class, m.pipelined && class <= maxPooledBits && (class <= alwaysPooledBits || 4<<class <= m.budget.Limit())
 }
 
+// recentSize returns the size of a frame, or a fading part of the earlier value: pipelined requests are large and small by turns.
+func recentSize(size, earlier int, after time.Duration) int {
+	if after > earnedFor {
+		return size
+	}
+	return max(size, earlier-earlier/8)
+}
+
 // begin returns the first part of a frame that comes some time after an earlier one. A part above firstPart never waits for memory.
 func (m *frameMemory) begin(size, earlier int, after time.Duration) int {
 	part := min(size, earlier*earnedGrowth)

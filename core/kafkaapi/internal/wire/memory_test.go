@@ -33,3 +33,20 @@ func TestAFrameBeginsInProportionToRecentBytes(t *testing.T) {
 		}
 	}
 }
+
+func TestSizeOfALargeFrameFades(t *testing.T) {
+	const small, large = 100, 8 << 20
+	if got := recentSize(small, large, earnedFor+1); got != small {
+		t.Errorf("after a pause, the recent size is %d", got)
+	}
+	recent := recentSize(small, large, 0)
+	if recent*earnedGrowth < large {
+		t.Errorf("one small frame leaves a recent size of %d", recent)
+	}
+	for range 50 {
+		recent = recentSize(small, recent, 0)
+	}
+	if recent*earnedGrowth > firstPart {
+		t.Errorf("many small frames leave a recent size of %d", recent)
+	}
+}
