@@ -14,14 +14,33 @@ import (
 )
 
 // configurationInLog returns the servers of the last configuration entry.
-func configurationInLog(l *log.Log) []raft.Server {
+func configurationInLog(l *log.Log) []raft.Server { return new(configurationScan).newest(l) }
+
+// configurationScan finds the newest configuration of a log. It stops at the entry where its previous search began, because
+// index and term determine all earlier entries.
+type configurationScan struct {
+	index, term uint64
+	servers     []raft.Server
+}
+
+func (s *configurationScan) newest(l *log.Log) []raft.Server {
 	var entry raft.Log
+	var found configurationScan
 	for index, _ := l.LastIndex(); index > 0 && l.GetLog(index, &entry) == nil; index-- {
+		if found.index == 0 {
+			found.index, found.term = index, entry.Term
+		}
+		if index == s.index && entry.Term == s.term {
+			found.servers = s.servers
+			break
+		}
 		if entry.Type == raft.LogConfiguration {
-			return raft.DecodeConfiguration(entry.Data).Servers
+			found.servers = raft.DecodeConfiguration(entry.Data).Servers
+			break
 		}
 	}
-	return nil
+	*s = found
+	return found.servers
 }
 
 func matchesLog(r *raft.Raft, l *log.Log) bool {
@@ -135,12 +154,13 @@ func TestRefusedChangesUnderForcedElections(t *testing.T) {
 	for seed := *firstSchedule; seed < *firstSchedule+*schedules; seed++ {
 		var changes atomic.Int64
 		s := newSchedule(t, seed, log.FlushFsync, func(m *member) {
+			var scanned configurationScan
 			m.store = func(l *log.Log, entries []*raft.Log) error {
 				r := m.replica.raft.Load()
 				if r == nil || r.State() == raft.Shutdown {
 					return l.StoreLogs(entries)
 				}
-				if !matchesLog(r, l) {
+				if !slices.Equal(r.GetConfiguration().Configuration().Servers, scanned.newest(l)) {
 					t.Errorf("seed %d: %s uses %v, its log has %v",
 						seed, m.id, r.GetConfiguration().Configuration(), configurationInLog(l))
 				}
