@@ -19,7 +19,7 @@ const clickHouseRows = 500_000
 
 // sinkClickHouse compares NDJSON batches with one upload of a file that has the same rows.
 func sinkClickHouse(ctx context.Context, r *runner) (err error) {
-	db := &launch.ClickHouse{Binary: os.Getenv(launch.ClickHouseVariable), Dir: filepath.Join(r.dir, "clickhouse")}
+	db := &launch.ClickHouse{Binary: os.Getenv(launch.ClickHouseVariable), Dir: filepath.Join(r.dir, "clickhouse"), Attributes: launch.EndWithParent()}
 	if db.Binary == "" {
 		fmt.Printf("skipped: %s is not set\n", launch.ClickHouseVariable)
 		return nil

@@ -37,7 +37,7 @@ func openTierStore(ctx context.Context, kind, dir string) (*tierStore, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.seaweed = &launch.Seaweed{Binary: weed, Dir: dir}
+	s.seaweed = &launch.Seaweed{Binary: weed, Dir: dir, Attributes: launch.EndWithParent()}
 	if err := launch.FreePorts(s.seaweed.Ports[:]); err != nil {
 		return nil, err
 	}

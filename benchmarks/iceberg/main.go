@@ -64,7 +64,7 @@ func (b *bench) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	b.store = &launch.Seaweed{Binary: weed, Dir: dir}
+	b.store = &launch.Seaweed{Binary: weed, Dir: dir, Attributes: launch.EndWithParent()}
 	if err := launch.FreePorts(b.store.Ports[:]); err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 // StartClickHouse runs a server until the test ends. It skips the test if none is installed.
 func StartClickHouse(tb testing.TB) *launch.ClickHouse {
 	tb.Helper()
-	c := &launch.ClickHouse{Binary: os.Getenv(launch.ClickHouseVariable), Attributes: spawnAttributes()}
+	c := &launch.ClickHouse{Binary: os.Getenv(launch.ClickHouseVariable), Attributes: launch.EndWithParent()}
 	if c.Binary == "" {
 		tb.Skip("needs ClickHouse; run make clickhouse-test")
 	}

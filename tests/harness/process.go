@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/wasmill/wasmill/tests/launch"
 )
 
 // Patience bounds a wait that only a hang should exhaust. A broker compiles modules at a low priority, so beside other tests a
@@ -88,7 +90,7 @@ func spawn(o Options, args ...string) (*Process, error) {
 	p.cmd.Env = append(p.cmd.Env, "WASMILL_KAFKA=127.0.0.1:0")                      // not a flag, which older binaries would refuse
 	p.cmd.Env = append(p.cmd.Env, o.Env...)
 	p.cmd.Stdout, p.cmd.Stderr = &p.stdout, &p.stderr
-	p.cmd.SysProcAttr = spawnAttributes()
+	p.cmd.SysProcAttr = launch.EndWithParent()
 	if err := p.cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", strings.Join(p.cmd.Args, " "), err)
 	}

@@ -23,7 +23,7 @@ import (
 // StartSeaweed starts a SeaweedFS that ends with the test. It returns nil unless launch.SeaweedVariable is set.
 func StartSeaweed(tb testing.TB) *launch.Seaweed {
 	tb.Helper()
-	s := &launch.Seaweed{Binary: os.Getenv(launch.SeaweedVariable), Attributes: spawnAttributes()}
+	s := &launch.Seaweed{Binary: os.Getenv(launch.SeaweedVariable), Attributes: launch.EndWithParent()}
 	if s.Binary == "" {
 		return nil
 	}

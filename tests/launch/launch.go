@@ -58,7 +58,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	}
 	args := append([]string{"serve", "--data", o.DataDir, "--http", o.Address}, o.Args...)
 	cmd := exec.CommandContext(ctx, o.Binary, args...)
-	cmd.Stderr = o.Log
+	cmd.Stderr, cmd.SysProcAttr = o.Log, EndWithParent()
 	cmd.Env = append(os.Environ(), "WASMILL_KAFKA=127.0.0.1:0") // not a flag, which older binaries would refuse
 	cmd.Env = append(cmd.Env, o.Env...)
 	out, err := cmd.StdoutPipe()
