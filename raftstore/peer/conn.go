@@ -37,8 +37,8 @@ type Call struct {
 	// Done is called once, with the answer, which belongs to it, or an error; but not after Cancel has taken the call
 	// back. The connection's own goroutine calls it: it must not block.
 	Done func(answer []byte, err error)
-	// Sent, unless nil, is called when the connection no longer reads Payload, except after Cancel or an error of Send. It must
-	// not block.
+	// Sent, unless nil, is called when the connection no longer reads Payload. It may be omitted for a call that fails or is
+	// cancelled. It must not block.
 	Sent func()
 
 	message   message

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"sync/atomic"
 
 	"github.com/wasmill/wasmill/raftstore/internal/recycle"
 )
@@ -72,13 +73,14 @@ type inbox struct {
 	// admit decides whether a message may come, before there is memory for it. An error ends the connection.
 	admit   func(header) error
 	partial map[uint64]*incoming // by id
+	pooled  *[256]atomic.Bool    // by service; nil if no calls arrive
 }
 
 // incoming is a message that is being read, or has been read.
 type incoming struct {
 	header  header // of its first frame
 	payload []byte
-	buffer  *recycle.Buffer // of payload, if it is a call
+	buffer  *recycle.Buffer // of payload
 	got     int
 }
 
@@ -124,7 +126,7 @@ func (in *inbox) message(h header) (*incoming, error) {
 		if err := in.admit(h); err != nil {
 			return nil, err
 		}
-		if p = (&incoming{header: h}); h.kind == kindCall {
+		if p = (&incoming{header: h}); in.pooled != nil && in.pooled[h.service].Load() {
 			p.payload, p.buffer = recycle.Get(int(h.total))
 		} else {
 			p.payload = make([]byte, h.total)

@@ -88,6 +88,7 @@ type Node struct {
 	running sync.WaitGroup        // every goroutine; added to by start, or by one that is in it
 	fence   atomic.Pointer[Fence] // nil before SetFence
 	calls   atomic.Int64          // received
+	pooled  [256]atomic.Bool      // by service; see Pool
 
 	mu       sync.Mutex // covers the fields below, for a few instructions
 	closed   bool
@@ -221,6 +222,9 @@ func (n *Node) Receive(service uint8, receiver func(*Request)) {
 	defer n.mu.Unlock()
 	n.services[service] = receiver
 }
+
+// Pool gives the requests of a service a Buffer. That saves memory only if the service releases most of them.
+func (n *Node) Pool(service uint8) { n.pooled[service].Store(true) }
 
 func (n *Node) dispatch(r *Request) {
 	if n.fences(r) {

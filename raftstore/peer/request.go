@@ -20,7 +20,7 @@ type Request struct {
 	Service uint8
 	// Payload belongs to who gets the request, for good.
 	Payload []byte
-	// Buffer lets the owner of Payload return it for reuse, which is optional.
+	// Buffer, unless nil, lets the owner of Payload return it for reuse; see Node.Pool.
 	Buffer *recycle.Buffer
 
 	served *served
@@ -157,6 +157,7 @@ func (s *served) close() {
 
 func (s *served) read() error {
 	in := newInbox(s.pulse.reader(s.conn), s.admit)
+	in.pooled = &s.node.pooled
 	pong := &message{complete: true}
 	for {
 		m, err := in.next()

@@ -3,7 +3,7 @@
 //
 // What is small and urgent goes over the control lane: votes, and heartbeats, those of all groups to a broker together.
 // Entries and snapshots take the bulk lane, each group's in order. The entries of a call that arrives alias its message,
-// which belongs to Raft for good.
+// which is never reused unless the receiver takes it with Group.TakeBuffer.
 package transport
 
 import (

@@ -35,6 +35,7 @@ type Network struct {
 // before the node.
 func NewNetwork(node *peer.Node) *Network {
 	n := &Network{node: node, sending: make(chan struct{}, maxSnapshots), groups: map[string]*Group{}}
+	node.Pool(serviceAppend)
 	n.receive(serviceAppend, (*Group).receiveAppend)
 	n.receive(serviceVote, (*Group).receiveVote)
 	n.receive(servicePreVote, (*Group).receivePreVote)

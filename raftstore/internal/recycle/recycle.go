@@ -8,18 +8,24 @@ import (
 	"math/bits"
 	"sync"
 	"sync/atomic"
+	"weak"
 )
 
 // Smaller buffers are cheap to allocate, and larger ones are rare.
 const minBits, maxBits = 11, 22
 
-// pools has two size classes for each power of two, so at most a third of a buffer is unused.
+// triedClasses lets an entry take an idle buffer of up to three times its size, because sizes drift with the load.
+const triedClasses = 3
+
+// pools has two size classes for each power of two. Their elements are weak pointers: idle buffers would otherwise count as live
+// memory, and the heap would grow to twice the sum of the peaks of all classes.
 var pools [2 * (maxBits - minBits)]sync.Pool
 
 // Buffer counts the references to reusable memory. A nil Buffer stands for memory that is not reused. Safe for concurrent use.
 type Buffer struct {
 	data       []byte
 	pool       *sync.Pool
+	self       weak.Pointer[Buffer]
 	references atomic.Int32
 }
 
@@ -30,13 +36,26 @@ func Get(n int) ([]byte, *Buffer) {
 	}
 	shift := bits.Len(uint(n-1)) - 2
 	steps := (n-1)>>shift + 1 // 3 or 4
-	pool := &pools[2*(shift+1-minBits)+steps-3]
-	b, ok := pool.Get().(*Buffer)
-	if !ok {
-		b = &Buffer{data: make([]byte, steps<<shift), pool: pool}
+	class := 2*(shift+1-minBits) + steps - 3
+	var b *Buffer
+	for c := class; b == nil && c < min(class+triedClasses, len(pools)); c++ {
+		b = takeIdle(&pools[c])
+	}
+	if b == nil {
+		b = &Buffer{data: make([]byte, steps<<shift), pool: &pools[class]}
+		b.self = weak.Make(b)
 	}
 	b.references.Store(1)
 	return b.data[:n:n], b
+}
+
+func takeIdle(pool *sync.Pool) *Buffer {
+	for {
+		idle, ok := pool.Get().(weak.Pointer[Buffer])
+		if b := idle.Value(); b != nil || !ok {
+			return b
+		}
+	}
 }
 
 // Retain adds a reference. An existing one must stay valid during the call.
@@ -56,7 +75,7 @@ func (b *Buffer) Release() {
 		panic("recycle: a buffer was released too often")
 	case left == 0:
 		spoil(b.data)
-		b.pool.Put(b)
+		b.pool.Put(b.self)
 	}
 }
 

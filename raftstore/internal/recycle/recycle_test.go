@@ -1,6 +1,10 @@
 package recycle
 
-import "testing"
+import (
+	"runtime"
+	"testing"
+	"weak"
+)
 
 func TestSizesFitTheirClasses(t *testing.T) {
 	for bits := range maxBits + 2 {
@@ -10,7 +14,7 @@ func TestSizesFitTheirClasses(t *testing.T) {
 				if len(data) != n || cap(data) != n {
 					t.Fatalf("%d bytes: length %d, capacity %d", n, len(data), cap(data))
 				}
-				if pooled := n > 1<<minBits && n <= 1<<maxBits; pooled != (b != nil) || pooled && 2*len(b.data) >= 3*n {
+				if pooled := n > 1<<minBits && n <= 1<<maxBits; pooled != (b != nil) || pooled && len(b.data) >= 3*n {
 					t.Fatalf("%d bytes: unexpected buffer", n)
 				}
 				b.Release()
@@ -28,6 +32,15 @@ func TestReferencedMemoryIsNotReused(t *testing.T) {
 		if other, _ := Get(size); &other[0] == &data[0] {
 			t.Fatal("a buffer with a reference was handed out")
 		}
+	}
+}
+
+func TestIdleMemoryIsNotLive(t *testing.T) {
+	data, b := Get(10_000)
+	memory := weak.Make(&data[0])
+	b.Release()
+	if runtime.GC(); memory.Value() != nil {
+		t.Error("an idle buffer has survived a collection")
 	}
 }
 
