@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -120,12 +121,12 @@ func (c partlyRoutedWebhook) test(t *testing.T) {
 	if !p.b.Parts.Writer.Workers.TryAcquire(produce.MaxRouteWorkers) { // the appends then follow each other
 		t.Fatal("an idle broker has no workers")
 	}
-	appends := 0
+	var appends atomic.Int32 // after the restart, they are concurrent
 	p.onPhase.Store(new(func(name string) {
 		if !strings.Contains(name, "append") {
 			return
 		}
-		if appends++; appends == 2 {
+		if appends.Add(1) == 2 {
 			p.alive.Store(0)
 		}
 	}))
