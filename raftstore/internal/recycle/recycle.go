@@ -25,7 +25,7 @@ var pools [2 * (maxBits - minBits)]sync.Pool
 type Buffer struct {
 	data       []byte
 	pool       *sync.Pool
-	self       weak.Pointer[Buffer]
+	self       *weak.Pointer[Buffer]
 	references atomic.Int32
 }
 
@@ -43,7 +43,7 @@ func Get(n int) ([]byte, *Buffer) {
 	}
 	if b == nil {
 		b = &Buffer{data: make([]byte, steps<<shift), pool: &pools[class]}
-		b.self = weak.Make(b)
+		b.self = new(weak.Make(b))
 	}
 	b.references.Store(1)
 	return b.data[:n:n], b
@@ -51,8 +51,11 @@ func Get(n int) ([]byte, *Buffer) {
 
 func takeIdle(pool *sync.Pool) *Buffer {
 	for {
-		idle, ok := pool.Get().(weak.Pointer[Buffer])
-		if b := idle.Value(); b != nil || !ok {
+		idle, ok := pool.Get().(*weak.Pointer[Buffer])
+		if !ok {
+			return nil
+		}
+		if b := idle.Value(); b != nil {
 			return b
 		}
 	}
