@@ -74,7 +74,7 @@ func TestAggregateDoesNotDependOnBatches(t *testing.T) {
 				w, s := newTwins(t, held), traffic{rng, 100, []int{3, 40, 5000}[rng.IntN(3)], []int{5, 100}[rng.IntN(2)]}
 				for round := range 3 {
 					if a.grace = rng.Int64N(3) * 10; round > 0 && rng.IntN(2) == 0 { // open windows get other totals
-						a.computing = all[rng.IntN(4)].computing
+						a.computing = all[rng.IntN(5)].computing
 					}
 					setting := []string{`"late":"drop"`, `"by":"value.group"`, `"by":"value.group","late":"route","late_topic":"late"`}[rng.IntN(3)]
 					w.configure("{" + setting + "," + a.config()[1:])

@@ -47,6 +47,8 @@ type computing struct {
 	stats, distinct, picks, ties bool
 	topRecords, topGroups        int
 	threshold                    int64
+	// subtotals are by price, with the statistics and the distinct counts if the group has those.
+	subtotals bool
 	// ofAmount ranks groups or tests the threshold by the sum of the amounts, and ranks records by the lowest price.
 	ofAmount bool
 }
@@ -74,6 +76,7 @@ func (a aggregation) config() string {
 		{"distinct", a.distinct, []string{"user", "amount"}},
 		{"first", a.picks, []string{"amount"}},
 		{"last", a.picks, []string{"user", "value"}},
+		{"subtotals", a.subtotals, a.subtotalSettings()},
 		{"ties", a.ties, true},
 		{"top_records", a.topRecords > 0, a.topRecords},
 		{"rank_by", a.topRecords > 0, "value.price"},
@@ -88,6 +91,19 @@ func (a aggregation) config() string {
 		}
 	}
 	return compactJSON(s)
+}
+
+var subtotalPrices = []int64{2, -1, 0, 77}
+
+func (c computing) subtotalSettings() map[string]any {
+	s := map[string]any{"by": "price", "values": subtotalPrices}
+	if c.stats {
+		s["fields"] = []string{"amount"}
+	}
+	if c.distinct {
+		s["distinct"] = []string{"user", "amount"}
+	}
+	return s
 }
 
 // extent is the records of one group in one window, in time order.
@@ -208,7 +224,8 @@ func (c computing) top(s extent) string {
 	return `"top":[` + strings.Join(values, ",") + "]"
 }
 
-func (c computing) result(s extent) string {
+// columns returns the members that a group and its subtotals have in common.
+func (c computing) columns(s extent) string {
 	body := fmt.Sprint(`"count":`, len(s.purchases))
 	if c.topRecords > 0 {
 		body = c.top(s)
@@ -219,6 +236,11 @@ func (c computing) result(s extent) string {
 	if c.distinct {
 		body += fmt.Sprintf(`,"distinct":{"user":%d,"amount":%d}`, s.distinct("user"), s.distinct("amount"))
 	}
+	return body
+}
+
+func (c computing) result(s extent) string {
+	body := c.columns(s)
 	if c.picks {
 		last := func(name string) string {
 			texts := append([]string{"null"}, s.column(name)...)
@@ -226,6 +248,14 @@ func (c computing) result(s extent) string {
 		}
 		body += fmt.Sprintf(`,"first":{"amount":%s},"last":{"user":%s,"value":%s}`,
 			append(s.column("amount"), "null")[0], last("user"), last(""))
+	}
+	if c.subtotals {
+		var members []string
+		for _, price := range subtotalPrices {
+			part := extent{purchases: slices.DeleteFunc(slices.Clone(s.purchases), func(e purchase) bool { return e.price != price })}
+			members = append(members, fmt.Sprintf(`"%d":{%s}`, price, c.columns(part)))
+		}
+		body += `,"subtotals":{` + strings.Join(members, ",") + "}"
 	}
 	return fmt.Sprintf(`%s {"start":%d,"end":%d,%s%s}`, s.group, s.start, s.end, body, s.suffix)
 }

@@ -150,11 +150,12 @@ var (
 	sessions, cut     = windowing{gap: 7}, windowing{gap: 10, maxLength: 25}
 	sliding           = windowing{sliding: 25}
 	allTotals         = computing{stats: true, distinct: true, picks: true}
+	allSubtotals      = computing{stats: true, distinct: true, subtotals: true}
 )
 
 func aggregations() (all []aggregation) {
 	for _, w := range []windowing{tumbling, hopping, sessions, cut, sliding} {
-		for _, c := range []computing{{}, allTotals, {topRecords: 3}, {topRecords: 1, ofAmount: true}} {
+		for _, c := range []computing{{}, allTotals, {topRecords: 3}, {topRecords: 1, ofAmount: true}, allSubtotals} {
 			all = append(all, aggregation{w, c})
 		}
 	}
@@ -164,7 +165,11 @@ func aggregations() (all []aggregation) {
 		aggregation{tumbling, computing{topGroups: 2, ties: true}},
 		aggregation{hopping, computing{topGroups: 1, ties: true}},
 		aggregation{hopping, computing{topGroups: 3, stats: true, ofAmount: true}},
+		aggregation{tumbling, computing{subtotals: true}},
+		aggregation{tumbling, computing{topGroups: 2, distinct: true, subtotals: true}},
+		aggregation{hopping, computing{topGroups: 2, stats: true, subtotals: true}},
 		aggregation{sliding, computing{threshold: 4, distinct: true}},
+		aggregation{sliding, computing{threshold: 4, subtotals: true}},
 		aggregation{sliding, computing{threshold: 12, stats: true, ofAmount: true}},
 	)
 }
@@ -238,7 +243,7 @@ func TestAggregateKeepsItsResultsWhenTheGraceChanges(t *testing.T) {
 func TestAggregateMarksTotalsThatWereAddedLater(t *testing.T) {
 	all := []aggregation{{windowing: tumbling}, {windowing: hopping}, {windowing: sessions}, {windowing: sliding}, {tumbling, computing{topGroups: 9}}}
 	eachAggregateRun(t, all, func(h *aggregateRun, a aggregation, rng *rand.Rand) {
-		choices := []computing{{}, {stats: true}, {distinct: true}, allTotals}
+		choices := []computing{{}, {stats: true}, {distinct: true}, allTotals, {subtotals: true}, allSubtotals}
 		if a.topGroups == 0 {
 			choices = append(choices, computing{topRecords: 2}, computing{topRecords: 3})
 		}

@@ -57,6 +57,24 @@ func TestAggregateUpdates(t *testing.T) {
 			`{}`, `1 a {} > a {"count":3,"partial":true}`,
 			`{"distinct":["u"]}`, `1 a {"u":1} > a {"count":4,"distinct":{"u":1},"partial":true}`,
 		},
+		"subtotals compare as groups do": {
+			`{"subtotals":{"by":"s","values":[1,"ok",true]}}`,
+			`1 a {"s":1.0} > a {"count":1,"subtotals":{"1":{"count":1},"ok":{"count":0},"true":{"count":0}}}`,
+			`1 a {"s":"\u006fk"} > a {"count":2,"subtotals":{"1":{"count":1},"ok":{"count":1},"true":{"count":0}}}`,
+			`1 a {"s":"1"} > a {"count":3,"subtotals":{"1":{"count":2},"ok":{"count":1},"true":{"count":0}}}`,
+			`1 a {"s":null} > a {"count":4,"subtotals":{"1":{"count":2},"ok":{"count":1},"true":{"count":0}}}`,
+			`1 a {"s":[true]} > a {"count":5,"subtotals":{"1":{"count":2},"ok":{"count":1},"true":{"count":0}}}`,
+		},
+		"a subtotal reads only the fields of its own records": {
+			`{"subtotals":{"by":"s","values":["x"],"fields":["n"]}}`,
+			`1 a {"s":"y","n":"text"} > a {"count":1,"subtotals":{"x":{"count":0,"fields":{"n":{"count":0}}}}}`,
+			`1 a {"s":"x","n":"text"} > rejected 2`,
+		},
+		"a subtotal continues until its field changes": {
+			`{"subtotals":{"by":"s","values":[1,2]}}`, `1 a {"s":2} > a {"count":1,"subtotals":{"1":{"count":0},"2":{"count":1}}}`,
+			`{"subtotals":{"by":"s","values":[2]}}`, `1 a {"s":2} > a {"count":2,"subtotals":{"2":{"count":2}}}`,
+			`{"subtotals":{"by":"t","values":[2]}}`, `1 a {"t":2} > a {"count":3,"subtotals":{"2":{"count":1}},"partial":true}`,
+		},
 		"last by purchase time": {
 			`{"last":["value"]}`, `5 a 1 > a {"count":1,"last":{"value":1}}`, `4 a 2 > a {"count":2,"last":{"value":1}}`,
 			`6 a "x" > a {"count":3,"last":{"value":"x"}}`, "7 a x > rejected 1",
@@ -88,6 +106,9 @@ func TestAggregateRejectsOnlyTheBadRecord(t *testing.T) {
 		{top, "k", `s3cret`, 0, "the value is not"},
 		{`{"first":["p"]}`, "k", `{"p":"` + strings.Repeat(secret, 50_000) + `"}`, 0, "p is longer than 262144 bytes"},
 		{`{"by":"value.a.g","last":["a.p"]}`, "k", `{"a":[{"g":1},{"p":"s3cret"}]}`, 0, "another array element"},
+		{`{"subtotals":{"by":"s","values":[1]}}`, "k", `[{"s":"s3cret"},{"s":1}]`, 0, "matches several fields"},
+		{`{"subtotals":{"by":"a.s","values":[1],"fields":["a.n"]}}`, "k", `{"a":[{"s":1},{"n":2}]}`, 0, "another array element"},
+		{`{"subtotals":{"by":"s","values":[1],"fields":["n"]}}`, "k", `{"s":1,"n":"s3cret"}`, 0, "n is not a number"},
 		{`{"gap":"1s"}`, "k", `{}`, 1<<62 + 1, "timestamp is out of range"},
 		{`{"sliding":"1s"}`, strings.Repeat(secret, 650), `{}`, 0, "the group is longer"},
 		{`{}`, "\xff\x00agg\xffh", `{}`, 0, "reserved"},
@@ -160,4 +181,24 @@ func TestAggregateRefusesMistakes(t *testing.T) {
 		`{"ties":true}`:                                                  `need "top_records"`,
 		`{"distinct":["u","u"]}`:                                         "cannot have both",
 	})
+}
+
+func TestAggregateRefusesMistakesInSubtotals(t *testing.T) {
+	refusals(t, "aggregate", map[string]string{
+		`{"subtotals":["s"]}`:                                                                                "an object",
+		`{"subtotals":{"values":[1]}}`:                                                                       `needs "by"`,
+		`{"subtotals":{"by":"s"}}`:                                                                           `1 to 32 "values"`,
+		`{"subtotals":{"by":"s","values":[1,"1"]}}`:                                                          "twice",
+		`{"subtotals":{"by":"s","values":[null]}}`:                                                           "in place of a string",
+		`{"subtotals":{"by":"s","values":[1],"last":["u"]}}`:                                                 "subtotals.last",
+		`{"subtotals":{"by":"s","values":[1],"distinct":["u","u"]}}`:                                         "twice",
+		`{"subtotals":{"by":"s","values":[1]},"top_records":1,"rank_by":"timestamp"}`:                        "does not work with",
+		`{"subtotals":{"by":"s","values":[1,2,3,4,5,6,7,8,9],"distinct":["a","b","c","d","e","f","g","h"]}}`: "64 fields",
+	})
+}
+
+func TestAggregateFailsTheRecordThatOverflowsASubtotal(t *testing.T) {
+	const stats = `{"count":1,"sum":100000000000000000000,"min":100000000000000000000,"max":100000000000000000000,"avg":100000000000000000000}`
+	newPartition(t, "aggregate").play(`{"subtotals":{"by":"s","values":[1],"fields":["n"]}}`,
+		`1 a {"s":1,"n":1e20} > a {"count":1,"subtotals":{"1":{"count":1,"fields":{"n":`+stats+`}}}}`, `1 a {"s":1,"n":1e20} > rejected 0`)
 }

@@ -48,10 +48,11 @@ func (s *joinTraffic) batch(size int) []record.Record {
 
 func TestJoinDoesNotDependOnBatches(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(16) {
+	for seed := range uint64(24) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		w, s := newTwins(t, seed%8 > 0), joinTraffic{traffic{r, 1000, []int{3, 40, 5000}[r.IntN(3)], []int{5, 100}[r.IntN(2)]}}
-		w.join(joining{[]string{"inner", "left", "right", "full"}[seed%4], r.Int64N(2) * 100, 100, r.Int64N(2) * 20, -1})
+		kind, unique := []string{"inner", "left", "right", "full"}[seed%4], []string{"", "", "", "", "a", "b"}[seed/4]
+		w.join(joining{kind, r.Int64N(2) * 100, 100, r.Int64N(2) * 20, -1, unique})
 		for round := range 10 {
 			w.topic, w.decodes, w.leave = "b", r.IntN(3) == 0, []func(*pipeline.Leaving) error{nil, refuseSome}[r.IntN(2)]
 			size := 1 + r.IntN(700)
@@ -71,7 +72,7 @@ func TestJoinSharesWorkInBatches(t *testing.T) {
 	t.Parallel()
 	for keys, savings := range map[int]float64{3: 0.5, 100_000: 0.8} { // more keys than a call keeps
 		w, s := newTwins(t, true), joinTraffic{traffic{rand.New(rand.NewPCG(1, 2)), 1000, keys, 1 << 20}}
-		w.join(joining{"inner", 0, 100_000, 0, -1})
+		w.join(joining{"inner", 0, 100_000, 0, -1, ""})
 		w.send(s.batch(4))
 		for w.topic = "b"; w.offset < 3000; {
 			w.send(s.batch(1000))

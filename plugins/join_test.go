@@ -35,15 +35,19 @@ func (j joined) value() string {
 type joining struct {
 	kind                         string
 	before, after, grace, maxLag int64
+	unique                       string
 }
 
 func (c joining) config() string {
-	lag := ""
+	optional := ""
 	if c.maxLag >= 0 {
-		lag = fmt.Sprintf(`"max_lag":"%dms",`, c.maxLag)
+		optional = fmt.Sprintf(`"max_lag":"%dms",`, c.maxLag)
+	}
+	if c.unique != "" {
+		optional += fmt.Sprintf(`"unique":%q,`, c.unique)
 	}
 	return fmt.Sprintf(`{"type":%q,"before":"%dms","after":"%dms","grace":"%dms",%s"inputs":[{"topic":"a"},{"topic":"b"}]}`,
-		c.kind, c.before, c.after, c.grace, lag)
+		c.kind, c.before, c.after, c.grace, optional)
 }
 
 func (c joining) pairs(x, y joined) bool {
@@ -60,6 +64,15 @@ func (c joining) closes(j joined) int64 {
 func (c joining) isOuter(side int) bool {
 	return c.kind == "full" || c.kind == [2]string{"left", "right"}[side]
 }
+
+// joinOutcome is the code with which a record is rejected, or 0.
+type joinOutcome uint16
+
+const (
+	joinAccepted joinOutcome = 0
+	joinLate     joinOutcome = 3
+	joinRepeated joinOutcome = 6
+)
 
 // joinResult names the records of a result by their numbers, which are above 0.
 type joinResult struct{ a, b, at int64 }
@@ -97,7 +110,7 @@ func (h *joinRun) set(c joining) {
 	h.joining, h.pipeline = c, p
 }
 
-func (h *joinRun) run(side int, r record.Record) (late bool) {
+func (h *joinRun) run(side int, r record.Record) joinOutcome {
 	h.t.Helper()
 	in, result := pipeline.Input{Topic: "ab"[side : side+1], BaseOffset: h.offset, Records: []record.Record{r}}, &pipeline.Result{}
 	if err := h.pipeline.Run(pipeline.WithState(h.t.Context(), &h.state), in, result); err != nil {
@@ -113,21 +126,23 @@ func (h *joinRun) run(side int, r record.Record) (late bool) {
 		h.results = append(h.results, joinResult{v.A.N, v.B.N, e.Timestamp})
 	}
 	v := result.Verdicts[0]
-	if v.Message != "" && v.Code != 3 {
+	outcome := joinOutcome(v.Code)
+	if v.Message != "" && outcome != joinLate && outcome != joinRepeated {
 		h.t.Fatal(v.Message)
 	}
-	return v.Code == 3
+	return outcome
 }
 
-func (h *joinRun) send(j joined) (late bool) {
+func (h *joinRun) send(j joined) joinOutcome {
 	h.t.Helper()
 	j.n = h.offset
-	if late = h.run(j.side, record.Record{Key: []byte(j.key), Timestamp: j.at, Value: []byte(j.value())}); late {
+	outcome := h.run(j.side, record.Record{Key: []byte(j.key), Timestamp: j.at, Value: []byte(j.value())})
+	if outcome == joinLate {
 		h.late++
-	} else {
+	} else if outcome == joinAccepted {
 		h.accepted = append(h.accepted, j)
 	}
-	return late
+	return outcome
 }
 
 func (h *joinRun) tick(watermark int64) {
@@ -149,6 +164,19 @@ func (h *joinRun) isLate(j joined) bool {
 	return h.closes(j) <= h.now || h.maxLag >= 0 && j.at < h.now-h.maxLag || slices.ContainsFunc(h.accepted, func(other joined) bool {
 		return h.pairs(j, other) && h.isOuter(other.side) && h.closes(other) <= h.now && !h.hasPartner(other)
 	})
+}
+
+func (h *joinRun) outcomeOf(j joined) joinOutcome {
+	repeats := func(other joined) bool {
+		return other.side == j.side && other.key == j.key && max(other.at-j.at, j.at-other.at) <= h.before+h.after
+	}
+	switch {
+	case h.isLate(j):
+		return joinLate
+	case h.unique == "ab"[j.side:j.side+1] && slices.ContainsFunc(h.accepted, repeats):
+		return joinRepeated
+	}
+	return joinAccepted
 }
 
 // expect closes all intervals, and compares the results, the counters and the remaining state with the model.
@@ -190,9 +218,12 @@ func (h *joinRun) expect() {
 
 func TestJoinEqualsItsModel(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(48) {
+	for seed := range uint64(96) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		c := joining{[]string{"inner", "left", "right", "full"}[seed%4], r.Int64N(3) * 160, r.Int64N(3) * 160, r.Int64N(2) * 50, -1}
+		c := joining{[]string{"inner", "left", "right", "full"}[seed%4], r.Int64N(3) * 160, r.Int64N(3) * 160, r.Int64N(2) * 50, -1, ""}
+		if seed >= 48 {
+			c.unique, c.after = []string{"a", "b"}[seed/4%2], c.after+20 // with an empty interval, a run may have no pair
+		}
 		if seed%3 == 0 {
 			c.maxLag = c.grace + r.Int64N(3)*40
 		}
@@ -202,8 +233,8 @@ func TestJoinEqualsItsModel(t *testing.T) {
 			if r.IntN(100) == 0 {
 				j.pad = 4000 + r.IntN(100) // around the size of a run
 			}
-			if want := h.isLate(j); h.send(j) != want {
-				t.Fatalf("seed %d, %s: %+v is late at %d: %t", seed, c.config(), j, h.now, !want)
+			if want, got := h.outcomeOf(j), h.send(j); got != want {
+				t.Fatalf("seed %d, %s: %+v has the code %d at %d, want %d", seed, c.config(), j, got, h.now, want)
 			}
 			if r.IntN(10) == 0 {
 				h.tick(now - 100)
@@ -217,7 +248,7 @@ func TestJoinEqualsItsModel(t *testing.T) {
 func TestJoinFindsPartnersBehindManyOthers(t *testing.T) {
 	t.Parallel()
 	for _, pad := range []int{0, 20_000} {
-		h := newJoinRun(t, joining{"full", 0, 1600, 0, -1})
+		h := newJoinRun(t, joining{"full", 0, 1600, 0, -1, ""})
 		for n := range int64(1200) {
 			h.send(joined{side: 1, key: "z", at: 950 + n/12})
 		}
@@ -228,10 +259,10 @@ func TestJoinFindsPartnersBehindManyOthers(t *testing.T) {
 
 func TestJoinStoresRecordsOnlyForTheirLag(t *testing.T) {
 	t.Parallel()
-	h := newJoinRun(t, joining{"inner", 0, 1600, 0, 10})
+	h := newJoinRun(t, joining{"inner", 0, 1600, 0, 10, ""})
 	h.send(joined{side: 1, key: "z", at: 1000})
 	h.tick(1010)
-	if h.send(joined{key: "z", at: 1000}) {
+	if h.send(joined{key: "z", at: 1000}) == joinLate {
 		t.Error("a record within the lag is late")
 	}
 	h.send(joined{side: 1, key: "zz", at: 1000})
@@ -239,9 +270,39 @@ func TestJoinStoresRecordsOnlyForTheirLag(t *testing.T) {
 	if key, _, found := h.stage().First([]byte("zz"), nil); found {
 		t.Errorf("the state still has %q", key)
 	}
-	h.set(joining{"inner", 0, 1600, 0, -1})
-	if !h.send(joined{key: "zz", at: 1000}) {
+	h.set(joining{"inner", 0, 1600, 0, -1, ""})
+	if h.send(joined{key: "zz", at: 1000}) != joinLate {
 		t.Error("a record whose partner was removed is not late")
+	}
+	h.expect()
+}
+
+func TestJoinDoesNotStoreRecordsWhoseUniquePartnerIsKnown(t *testing.T) {
+	t.Parallel()
+	for unique, wantStored := range map[string]bool{"": true, "a": false} {
+		h := newJoinRun(t, joining{"full", 100, 100, 0, -1, unique})
+		h.send(joined{key: "z", at: 1000})
+		h.send(joined{side: 1, key: "z", at: 1050, pad: 50})
+		stored := false
+		for _, value := range h.state.Table.Changes() {
+			stored = stored || strings.Contains(string(value), strings.Repeat("x", 50))
+		}
+		if stored != wantStored {
+			t.Errorf("unique %q: the matched record is stored: %t", unique, stored)
+		}
+		h.expect()
+	}
+}
+
+func TestJoinFindsRepetitionsOfRecordsFromBeforeUnique(t *testing.T) {
+	t.Parallel()
+	h := newJoinRun(t, joining{"inner", 0, 100, 0, -1, ""})
+	h.send(joined{key: "z", at: 1000})
+	h.send(joined{key: "z", at: 1001})
+	h.set(joining{"inner", 0, 100, 0, -1, "a"})
+	h.send(joined{side: 1, key: "z", at: 1050}) // has both partners
+	if got := h.send(joined{key: "z", at: 1040}); got != joinRepeated {
+		t.Errorf("the repetition has the code %d", got)
 	}
 	h.expect()
 }
@@ -249,7 +310,7 @@ func TestJoinStoresRecordsOnlyForTheirLag(t *testing.T) {
 // The first version of the plugin stored each record alone, without a count.
 func TestJoinReadsSingleRecords(t *testing.T) {
 	t.Parallel()
-	h := newJoinRun(t, joining{"left", 100, 100, 0, -1})
+	h := newJoinRun(t, joining{"left", 100, 100, 0, -1, ""})
 	for _, key := range []string{"zmatched", "zalone"} {
 		j := joined{key: key, at: 1000, n: h.offset}
 		id := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64([]byte(key+"\x00\x00"), 1000), uint64(j.n))
@@ -267,6 +328,7 @@ func TestJoinRefusesMistakes(t *testing.T) {
 	for config, want := range map[string]string{
 		`{"type":"left"}`: "give the interval", `{"withn":"1s"}`: "is not known",
 		`{"within":"1s","grace":"2s","max_lag":"1s"}`: `must not be shorter than "grace"`,
+		`{"within":"1s","unique":"c"}`:                "must be the topic of an input",
 	} {
 		if _, err := start(t, "join", config); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", config, err)

@@ -22,7 +22,13 @@ type modeResult struct {
 	Count, Rank int
 	Distinct    struct{ Shop, ID int }
 	First, Last struct{ Shop string }
+	Subtotals   struct{ Shop1 subtotal }
 	Top         [2]struct{ ID int }
+}
+
+type subtotal struct {
+	Count  int
+	Fields struct{ ID struct{ Sum int } }
 }
 
 // aggregateMode has the settings of a mode, and a model that gets each user's events in time order.
@@ -32,7 +38,7 @@ type aggregateMode struct {
 }
 
 const (
-	modeTotals = `"distinct":["shop","id"],"first":["shop"],"last":["shop"],`
+	modeTotals = `"distinct":["shop","id"],"first":["shop"],"last":["shop"],"subtotals":{"by":"shop","values":["shop1"],"fields":["id"]},`
 	gapMS      = 3 * 60_000
 )
 
@@ -125,6 +131,10 @@ func totalsOf(events []item, start, end int64) modeResult {
 	result, shops := modeResult{Key: events[0].User, Start: start, End: end, Count: len(events)}, map[string]bool{}
 	for _, e := range events {
 		shops[e.Shop] = true
+		if e.Shop == "shop1" {
+			result.Subtotals.Shop1.Count++
+			result.Subtotals.Shop1.Fields.ID.Sum += e.ID
+		}
 	}
 	result.Distinct.Shop, result.Distinct.ID = len(shops), len(events)
 	result.First.Shop, result.Last.Shop = events[0].Shop, events[len(events)-1].Shop

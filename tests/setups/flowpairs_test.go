@@ -10,6 +10,26 @@ import (
 type pairs struct {
 	of     [2]*outlet
 	output *topic
+	// unique replaces the shop with the id of the first input's event, and a third of the id of the second's.
+	unique bool
+}
+
+func (p *pairs) actions() []action {
+	key, setting := "upper(value.shop)", ""
+	if first := p.of[0].source.name; p.unique {
+		key, setting = fmt.Sprintf("if(topic == '%s', value.id, floor(value.id / 3))", first), fmt.Sprintf(`,"unique":%q`, first)
+	}
+	return []action{
+		newAction("compute", fmt.Sprintf(`{"value":"value.id","key":%q,"tombstones":"drop"}`, key), unchanged),
+		newAction("join", `{"within":"36500d"`+setting+"}", unchanged),
+	}
+}
+
+func (p *pairs) match(a, b item) bool {
+	if p.unique {
+		return a.ID == b.ID/3
+	}
+	return a.Shop == b.Shop
 }
 
 // addPairs adds the step to all manifests of every fourth flow.
@@ -19,13 +39,13 @@ func (g *flowGenerator) addPairs() {
 		return
 	}
 	order := g.Perm(len(outlets))
-	g.pairs, g.kinds["stream join"] = &pairs{[2]*outlet{outlets[order[0]], outlets[order[1]]}, g.topic()}, true
+	g.pairs, g.kinds["stream join"] = &pairs{[2]*outlet{outlets[order[0]], outlets[order[1]]}, g.topic(), g.seed%12 == 0}, true
+	if g.pairs.unique {
+		g.kinds["unique join keys"] = true
+	}
 	s := step{
 		role: &role{place: inDerivation, source: g.pairs.of[0].source, output: g.pairs.output}, name: g.name + "-pairs", start: "earliest",
-		actions: []action{
-			newAction("compute", `{"value":"value.id","key":"upper(value.shop)","tombstones":"drop"}`, unchanged),
-			newAction("join", `{"within":"36500d"}`, unchanged),
-		},
+		actions: g.pairs.actions(),
 	}
 	for i := range g.manifests {
 		g.manifests[i].steps = append(slices.Clip(g.manifests[i].steps), s)
@@ -37,12 +57,12 @@ func (p *pairs) inputs() []object {
 	return []object{{"topic": p.of[0].source.name}, {"topic": p.of[1].source.name}}
 }
 
-// checkPairs waits until each pair of events with the same shop is in the output once, and no other.
+// checkPairs waits until each pair of matching events is in the output once, and no other.
 func (r *flowRun) checkPairs(out outcomes) {
 	of, t, want := r.pairs.of, r.pairs.output, map[[2]int]bool{}
 	for _, a := range out.at[of[0]] {
 		for _, b := range out.at[of[1]] {
-			if a.Shop == b.Shop {
+			if r.pairs.match(a.item, b.item) {
 				want[[2]int{a.ID, b.ID}] = true
 			}
 		}

@@ -2,8 +2,9 @@
 
 use crate::groups::Siblings;
 use crate::layout::{Column, Layout};
+use crate::subtotals::Subtotals;
 use crate::{decimal, distinct, order, top, Refusal, CODE_UNUSABLE};
-use json::{kind, several_reason, Field, Fields, Identity, Kind, CODE_NOT_JSON, CODE_SEVERAL};
+use json::{kind, several_reason, Field, Fields, Found, Identity, Kind, CODE_NOT_JSON, CODE_SEVERAL};
 use std::ops::Range;
 use std::rc::Rc;
 
@@ -17,6 +18,8 @@ enum Use {
     Distinct(usize),
     Pick(usize),
     Term(usize),
+    /// The field that selects the subtotal, or a field of a subtotal that the record is not in.
+    Nothing,
 }
 
 /// The parts of one record. Each has the index of its column.
@@ -27,6 +30,7 @@ pub struct Parts {
     /// The places in the value.
     pub picks: Vec<(usize, Range<usize>)>,
     terms: Vec<(usize, Range<usize>)>,
+    pub subtotal: Option<usize>,
     /// The record's place among the top records.
     pub order: Vec<u8>,
 }
@@ -42,7 +46,7 @@ pub struct Input<'a> {
 pub struct Extractor {
     layout: Rc<Layout>,
     paths: Vec<Field>,
-    /// For each path.
+    /// For each path: first for a record that is in no subtotal, then for those of each subtotal.
     uses: Vec<Use>,
     /// For each path, where its last match ended, counting the bytes of all values so far. No value has to reset them.
     ends: Vec<u64>,
@@ -51,6 +55,7 @@ pub struct Extractor {
     whole: Vec<Use>,
     fields: Fields,
     siblings: Option<Siblings>,
+    selector: Option<Selector>,
     parses: bool,
     windowed: bool,
     parts: Parts,
@@ -65,20 +70,22 @@ impl Extractor {
                 if column.field.is_some() { &mut uses } else { &mut whole }.push(usage(i));
             }
         };
-        add(&layout.fields, Use::Number);
-        add(&layout.distinct, Use::Distinct);
+        add(&layout.fields[..layout.own_fields], Use::Number);
+        add(&layout.distinct[..layout.own_distinct], Use::Distinct);
         add(&layout.picks, Use::Pick);
         for (i, term) in layout.top_records.iter().flat_map(|top| &top.terms).enumerate() {
             paths.extend(term.of.clone());
             uses.extend(term.of.as_ref().map(|_| Use::Term(i)));
         }
+        let selector =
+            layout.subtotals.as_ref().map(|subtotals| Selector::new(layout, subtotals, &mut paths, &mut uses));
         let siblings = match by {
             Identity::Field(_, by) if !paths.is_empty() => Some(Siblings::new(by, &paths)),
             _ => None,
         };
         let (fields, parses) = (Fields::new(&paths), !paths.is_empty() || !layout.is_plain());
         let (layout, parts, ends) = (layout.clone(), Parts::default(), vec![0; paths.len()]);
-        Extractor { layout, paths, uses, ends, read: 0, whole, fields, siblings, parses, windowed, parts }
+        Extractor { layout, paths, uses, ends, read: 0, whole, fields, siblings, selector, parses, windowed, parts }
     }
 
     #[inline(always)]
@@ -100,6 +107,11 @@ impl Extractor {
             let why = "a field is in another array element than the group; split the array first";
             return Err((CODE_UNUSABLE, why.into()));
         }
+        let mut uses = &self.uses[..];
+        if let (Some(selector), Some(subtotals)) = (&mut self.selector, &self.layout.subtotals) {
+            self.parts.subtotal = selector.select(subtotals, value, all)?;
+            uses = &uses[self.parts.subtotal.map_or(0, |i| (i + 1) * self.paths.len())..];
+        }
         let before = self.read;
         self.read += value.len() as u64;
         for found in all {
@@ -111,13 +123,55 @@ impl Extractor {
             }
             self.ends[found.path] = before + found.end as u64;
             let path = &self.paths[found.path];
-            self.parts.take(&self.layout, self.uses[found.path], Some(path), value, found.start..found.end)?;
+            self.parts.take(&self.layout, uses[found.path], Some(path), value, found.start..found.end)?;
         }
         for &usage in &self.whole {
             let start = value.len() - value.trim_ascii_start().len();
             self.parts.take(&self.layout, usage, None, value, start..value.trim_ascii_end().len())?;
         }
         self.parts.rank(&self.layout, value, at)
+    }
+}
+
+/// Finds the subtotal of a record.
+struct Selector {
+    /// The index of its field among the paths.
+    path: usize,
+    siblings: Siblings,
+}
+
+impl Selector {
+    /// Adds the paths of the subtotals, and the uses of all paths for each subtotal.
+    fn new(layout: &Layout, subtotals: &Subtotals, paths: &mut Vec<Field>, uses: &mut Vec<Use>) -> Self {
+        let (path, Subtotals { by, values, fields, distinct }) = (paths.len(), subtotals);
+        paths.push(by.clone());
+        paths.extend(fields.iter().chain(distinct).filter_map(|column| column.field.clone()));
+        uses.resize(paths.len(), Use::Nothing);
+        for i in 0..values.len() {
+            uses.extend_from_within(..=path);
+            uses.extend((layout.own_fields + i * fields.len()..).take(fields.len()).map(Use::Number));
+            uses.extend((layout.own_distinct + i * distinct.len()..).take(distinct.len()).map(Use::Distinct));
+        }
+        Selector { path, siblings: Siblings::new(by, &paths[path + 1..]) }
+    }
+
+    #[inline(never)]
+    fn select(&mut self, subtotals: &Subtotals, value: &[u8], all: &[Found]) -> Result<Option<usize>, Refusal> {
+        let mut place = 0..0;
+        for found in all.iter().filter(|found| found.path == self.path) {
+            match found.start {
+                _ if place.is_empty() => place = found.start..found.end,
+                start if start < place.end => (), // an element of the array that was found
+                _ => return Err((CODE_SEVERAL, several_reason(&subtotals.by))),
+            }
+        }
+        if self.siblings.has_stray(value, all) {
+            return Err(unusable(
+                Some(&subtotals.by),
+                "is in another array element than a field; split the array first",
+            ));
+        }
+        Ok(value.get(place).filter(|json| !matches!(json, [] | [b'n', ..])).and_then(|json| subtotals.index_of(json)))
     }
 }
 
@@ -145,7 +199,7 @@ impl Parts {
     ) -> Result<(), Refusal> {
         let text = &value[place.clone()];
         let (list, i) = match (usage, kind(text)) {
-            (_, Kind::Null) => return Ok(()),
+            (Use::Nothing, _) | (_, Kind::Null) => return Ok(()),
             (Use::Number(i), Kind::Number) => {
                 let number = decimal::parse(text).ok_or_else(|| unusable(path, "is above 1.7e20"))?;
                 self.numbers.push((i, number));

@@ -1,13 +1,15 @@
 //! The settings that say what a result contains.
 
+use crate::subtotals::Subtotals;
 use crate::{decimal, keys};
 use json::{elements, kind, members, text, Field, Kind, Settings};
 
-const SETTINGS: [&str; 10] = [
+const SETTINGS: [&str; 11] = [
     "fields",
     "distinct",
     "first",
     "last",
+    "subtotals",
     "top_records",
     "top_groups",
     "rank_by",
@@ -58,8 +60,15 @@ pub struct Top<T> {
 pub struct Layout {
     /// These settings as a JSON object. Stored totals include it, so that they can be read under any later settings.
     pub text: Vec<u8>,
+    /// Those of the whole group, then those of each subtotal.
     pub fields: Vec<Column>,
     pub distinct: Vec<Column>,
+    /// How many are those of the whole group.
+    pub own_fields: usize,
+    pub own_distinct: usize,
+    pub subtotals: Option<Subtotals>,
+    /// One for each subtotal.
+    pub counts: Vec<Column>,
     /// Those of "first", then those of "last".
     pub picks: Vec<Column>,
     pub firsts: usize,
@@ -72,7 +81,7 @@ pub struct Layout {
 impl Layout {
     /// `s` reads `config`.
     pub fn new(s: &mut Settings, config: &str) -> Result<Self, String> {
-        let fields = s.paths("fields")?.into_iter().map(|field| Column::new(field, false)).collect();
+        let fields: Vec<_> = s.paths("fields")?.into_iter().map(|field| Column::new(field, false)).collect();
         let (distinct, mut picks) = (columns(s, "distinct")?, columns(s, "first")?);
         let firsts = picks.len();
         picks.extend(columns(s, "last")?);
@@ -81,9 +90,21 @@ impl Layout {
                 r#""distinct" takes {MAX_DISTINCT} fields, and "first" and "last" {MAX_PICKS} together"#
             ));
         }
-        let text = own_settings(config.as_bytes());
-        let mut layout =
-            Layout { text, fields, distinct, picks, firsts, top_records: None, top_groups: None, threshold: None };
+        let mut layout = Layout {
+            text: own_settings(config.as_bytes()),
+            own_fields: fields.len(),
+            own_distinct: distinct.len(),
+            fields,
+            distinct,
+            subtotals: None,
+            counts: Vec::new(),
+            picks,
+            firsts,
+            top_records: None,
+            top_groups: None,
+            threshold: None,
+        };
+        layout.read_subtotals(s)?;
         layout.read_threshold(s)?;
         layout.read_top(s)?;
         Ok(layout)
@@ -97,7 +118,24 @@ impl Layout {
 
     /// Whether the totals are only a count and numeric fields.
     pub fn is_plain(&self) -> bool {
-        self.distinct.is_empty() && self.picks.is_empty() && self.top_records.is_none()
+        self.distinct.is_empty() && self.picks.is_empty() && self.top_records.is_none() && self.counts.is_empty()
+    }
+
+    fn read_subtotals(&mut self, s: &mut Settings) -> Result<(), String> {
+        let Some(subtotals) = Subtotals::new(s)? else { return Ok(()) };
+        if self.distinct.len() + subtotals.values.len() * subtotals.distinct.len() > MAX_DISTINCT {
+            return Err(format!(r#""distinct" takes {MAX_DISTINCT} fields, including those of each subtotal"#));
+        }
+        self.counts.extend(subtotals.counts());
+        self.fields.extend(subtotals.expand(&subtotals.fields));
+        for column in subtotals.expand(&subtotals.distinct) {
+            if self.distinct.iter().any(|other| other.id == column.id) {
+                return Err(r#""subtotals.distinct" has a field twice, or two names with the same hash"#.into());
+            }
+            self.distinct.push(column);
+        }
+        self.subtotals = Some(subtotals);
+        Ok(())
     }
 
     fn read_threshold(&mut self, s: &mut Settings) -> Result<(), String> {
@@ -121,7 +159,7 @@ impl Layout {
             (Some(_), Some(_)) => return Err(r#"give only one of "top_records" and "top_groups""#.into()),
             (Some(n), None) => {
                 if !self.is_plain() || !self.fields.is_empty() || self.threshold.is_some() {
-                    let others = r#""fields", "distinct", "first", "last" or "threshold""#;
+                    let others = r#""fields", "distinct", "first", "last", "subtotals" or "threshold""#;
                     return Err(format!(r#""top_records" does not work with {others}"#));
                 }
                 self.top_records = Some(Top::new(n, ties, texts, record_term)?);
@@ -142,23 +180,29 @@ impl Layout {
             let index = columns.iter().position(|column| column.text == name);
             index.ok_or_else(|| format!("has {text:?}, but {name:?} is not in {setting:?}"))
         };
+        let (fields, distinct) = (&self.fields[..self.own_fields], &self.distinct[..self.own_distinct]);
         match function {
             _ if text == "count" => Ok(Measure::Count),
-            "sum" => find(&self.fields, "fields").map(Measure::Sum),
-            "min" => find(&self.fields, "fields").map(Measure::Min),
-            "max" => find(&self.fields, "fields").map(Measure::Max),
-            "avg" => find(&self.fields, "fields").map(Measure::Avg),
-            "distinct" => find(&self.distinct, "distinct").map(Measure::Distinct),
+            "sum" => find(fields, "fields").map(Measure::Sum),
+            "min" => find(fields, "fields").map(Measure::Min),
+            "max" => find(fields, "fields").map(Measure::Max),
+            "avg" => find(fields, "fields").map(Measure::Avg),
+            "distinct" => find(distinct, "distinct").map(Measure::Distinct),
             _ => Err(format!(r#"has {text:?}; use "count", or sum, min, max, avg or distinct as in "sum(amount)""#)),
         }
     }
 }
 
 impl Column {
-    fn new(field: Field, whole: bool) -> Self {
+    pub fn new(field: Field, whole: bool) -> Self {
         let mut name = Vec::new();
         json::quote(field.text.as_bytes(), &mut name);
-        Column { text: field.text.clone(), id: keys::hash(&name), name, field: (!whole).then_some(field) }
+        Column { text: field.text.clone(), field: (!whole).then_some(field), ..Column::named(name) }
+    }
+
+    /// A column that only identifies a stored total.
+    pub fn named(name: Vec<u8>) -> Self {
+        Column { text: String::new(), id: keys::hash(&name), name, field: None }
     }
 }
 

@@ -26,6 +26,7 @@ mod sliding;
 mod stamp;
 mod stats;
 mod step;
+mod subtotals;
 mod sum;
 mod timer;
 mod top;

@@ -5,6 +5,7 @@ use crate::layout::{Column, Layout, Measure};
 use crate::rendered::Rendered;
 use crate::sets::{Set, Sets, Values};
 use crate::stats::{each, Stats};
+use crate::subtotals::Subtotals;
 use crate::sum::Sum;
 use crate::wire::{Reader, Writer, FOREIGN};
 use crate::{decimal, digits, top};
@@ -15,6 +16,8 @@ use wasmill::bytes::equal;
 const VERSION: u8 = 2;
 /// Totals with pending distinct values have this version, so that earlier plugins do not overlook those.
 const PENDING_VERSION: u8 = 3;
+/// Totals with subtotals have this version, because earlier plugins would ignore that setting in the stored layout.
+const SUBTOTALS_VERSION: u8 = 4;
 /// Totals of this version have no `Values`.
 const KEYED_VERSION: u8 = 1;
 
@@ -29,6 +32,8 @@ pub struct Totals {
     pub layout: Rc<Layout>,
     /// With top records, it omits the records that were not among them.
     count: u64,
+    /// Of the subtotals.
+    counts: Vec<u64>,
     stats: Vec<Stats>,
     distinct: Vec<Set>,
     /// Empty in sessions and sliding windows.
@@ -46,6 +51,7 @@ impl Totals {
         let mut totals = Totals {
             layout: layout.clone(),
             count: 0,
+            counts: vec![0; layout.counts.len()],
             stats: vec![Stats::default(); layout.fields.len()],
             distinct: vec![Set::default(); layout.distinct.len()],
             values: Values::default(),
@@ -90,6 +96,7 @@ impl Totals {
     pub fn restart(&mut self) {
         (self.count, self.partial) = (0, false);
         self.epoch += u64::from(!self.distinct.is_empty());
+        self.counts.fill(0);
         self.stats.fill(Stats::default());
         self.distinct.iter_mut().zip(0..).for_each(|(set, index)| *set = Set { count: 0, epoch: self.epoch, index });
         for pick in &mut self.picks {
@@ -135,6 +142,9 @@ impl Totals {
             }
         }
         self.count += 1;
+        if let Some(i) = input.parts.subtotal {
+            self.counts[i] += 1;
+        }
         for &(i, n) in &input.parts.numbers {
             self.stats[i].add(n);
         }
@@ -178,6 +188,7 @@ impl Totals {
     /// Adds totals of the same layout. Their sets of distinct values must be disjoint, or not be counted yet.
     pub fn merge(&mut self, other: &Totals) {
         self.count += other.count;
+        self.counts.iter_mut().zip(&other.counts).for_each(|(own, other)| *own += other);
         (self.partial, self.epoch) = (self.partial || other.partial, self.epoch.max(other.epoch));
         self.stats.iter_mut().zip(&other.stats).for_each(|(own, other)| own.merge(other));
         self.distinct.iter_mut().zip(&other.distinct).for_each(|(own, other)| own.count += other.count);
@@ -202,8 +213,12 @@ impl Totals {
     }
 
     pub fn encode(&self, to: &mut Vec<u8>) {
-        to.push(if self.values.has_pending() { PENDING_VERSION } else { VERSION });
+        let version = if self.values.has_pending() { PENDING_VERSION } else { VERSION };
+        to.push(if self.counts.is_empty() { version } else { SUBTOTALS_VERSION });
         to.bytes(&self.layout.text).uint(self.count).uints([self.partial.into(), self.epoch]);
+        for &count in &self.counts {
+            to.uint(count);
+        }
         self.stats.iter().for_each(|stats| stats.encode(to));
         for set in &self.distinct {
             to.uint(set.count).uints([set.epoch, set.index]);
@@ -222,7 +237,7 @@ impl Totals {
     pub fn read(&mut self, stored: &[u8]) {
         match stored {
             [b'{', ..] => self.parse(stored),
-            [VERSION | PENDING_VERSION | KEYED_VERSION, rest @ ..] => self.decode(stored, Reader(rest)),
+            [KEYED_VERSION..=SUBTOTALS_VERSION, rest @ ..] => self.decode(stored, Reader(rest)),
             _ => panic!("{FOREIGN}"),
         }
     }
@@ -272,6 +287,7 @@ impl Totals {
             return self.adopt(Self::stored(stored));
         }
         (self.count, self.partial, self.epoch) = (r.uint(), r.flag(), r.uint());
+        self.counts.fill_with(|| r.uint());
         self.stats.fill_with(|| Stats::decode(&mut r));
         let keyed = stored[0] == KEYED_VERSION;
         for (set, i) in self.distinct.iter_mut().zip(0..) {
@@ -310,6 +326,7 @@ impl Totals {
         carry(&from.fields, &old.stats, &to.fields, &mut self.stats);
         let (firsts, lasts) = self.picks.split_at_mut(to.firsts);
         let complete = carry(&from.distinct, &old.distinct, &to.distinct, &mut self.distinct)
+            & carry(&from.counts, &old.counts, &to.counts, &mut self.counts)
             & carry(&from.picks[..from.firsts], &old.picks, &to.picks[..to.firsts], firsts)
             & carry(&from.picks[from.firsts..], &old.picks[from.firsts..], &to.picks[to.firsts..], lasts);
         (self.count, self.partial) = (old.count, old.partial || !complete || !same_top);
@@ -338,15 +355,42 @@ impl Totals {
             to.extend_from_slice(br#""count":"#);
             digits::write(self.count, to);
         }
-        object(br#","fields":{"#, &layout.fields, &self.stats, Stats::render, to);
-        object(br#","distinct":{"#, &layout.distinct, &self.distinct, |s, to| digits::write(s.count, to), to);
+        let (fields, distinct) = (&layout.fields[..layout.own_fields], &layout.distinct[..layout.own_distinct]);
+        render_columns((fields, &self.stats), (distinct, &self.distinct), to);
         object(br#","first":{"#, &layout.picks[..layout.firsts], &self.picks, Pick::render, to);
         object(br#","last":{"#, &layout.picks[layout.firsts..], &self.picks[layout.firsts..], Pick::render, to);
+        if let Some(subtotals) = &layout.subtotals {
+            self.render_subtotals(subtotals, to);
+        }
         if self.partial {
             to.extend_from_slice(br#","partial":true"#);
         }
         to.push(b'}');
     }
+
+    #[inline(never)]
+    fn render_subtotals(&self, subtotals: &Subtotals, to: &mut Vec<u8>) {
+        let Subtotals { fields, distinct, .. } = subtotals;
+        to.extend_from_slice(br#","subtotals":"#);
+        for (i, (value, &count)) in subtotals.values.iter().zip(&self.counts).enumerate() {
+            to.push(if i == 0 { b'{' } else { b',' });
+            json::append(&value.name, to);
+            to.extend_from_slice(br#":{"count":"#);
+            digits::write(count, to);
+            let stats = &self.stats[self.layout.own_fields + i * fields.len()..];
+            let sets = &self.distinct[self.layout.own_distinct + i * distinct.len()..];
+            render_columns((fields, stats), (distinct, sets), to);
+            to.push(b'}');
+        }
+        to.push(b'}');
+    }
+}
+
+/// Appends the members "fields" and "distinct". Each list of totals begins with those of its columns.
+#[inline(always)]
+fn render_columns(fields: (&[Column], &[Stats]), distinct: (&[Column], &[Set]), to: &mut Vec<u8>) {
+    object(br#","fields":{"#, fields.0, fields.1, Stats::render, to);
+    object(br#","distinct":{"#, distinct.0, distinct.1, |set, to| digits::write(set.count, to), to);
 }
 
 /// Appends a member to a result.

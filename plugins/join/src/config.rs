@@ -19,11 +19,13 @@ pub struct Interval {
     pub grace: i64,
     /// How far a record can be behind stream time.
     pub max_lag: Option<i64>,
+    /// The side that has one record per key within the `length`. A record of the other side has at most one partner.
+    pub unique: Option<usize>,
 }
 
 impl Interval {
     /// Reads the last settings. An unknown one is reported first, because it may be a misspelled interval.
-    fn new(mut s: Settings) -> Result<Self, String> {
+    fn new(mut s: Settings, unique: Option<usize>) -> Result<Self, String> {
         let (within, before, after) = (s.duration("within")?, s.duration("before")?, s.duration("after")?);
         let (grace, max_lag) = (s.duration("grace")?.unwrap_or(0), s.duration("max_lag")?);
         s.finish()?;
@@ -35,7 +37,12 @@ impl Interval {
         if max_lag.is_some_and(|lag| lag < grace) {
             return Err(r#""max_lag" must not be shorter than "grace""#.into());
         }
-        Ok(Interval { reach, grace, max_lag })
+        Ok(Interval { reach, grace, max_lag, unique })
+    }
+
+    /// How far apart two records of one side can be if they share a partner.
+    pub fn length(self) -> i64 {
+        self.reach[0] + self.reach[1]
     }
 
     /// The earliest and the latest timestamp of a record's partners.
@@ -48,16 +55,18 @@ impl Interval {
         at + self.reach[side] + self.grace + 1
     }
 
-    /// The stream time from which all partners of a record are late, so that it is no longer needed.
+    /// The stream time from which all partners and repetitions of a record are late, so that it is no longer needed.
     pub fn expires(self, side: usize, at: i64) -> i64 {
-        let lag = self.reach[1 - side] + self.grace;
-        at + self.reach[side] + self.max_lag.map_or(lag, |max| max.min(lag)) + 1
+        let (reach, other) =
+            if self.unique == Some(side) { (self.length(), side) } else { (self.reach[side], 1 - side) };
+        let lag = self.reach[other] + self.grace;
+        at + reach + self.max_lag.map_or(lag, |max| max.min(lag)) + 1
     }
 
     /// How far a record can be from the first one of its run. A run is removed as a whole, which keeps a record for up
     /// to twice this time after it expires.
     pub fn spread(self) -> i64 {
-        (self.reach[0] + self.reach[1] + self.grace) / 16
+        (self.length() + self.grace) / 16
     }
 }
 
@@ -91,8 +100,17 @@ impl Config {
         let on_invalid = s.choice("on_invalid", &[("reject", OnInvalid::Reject), ("drop", OnInvalid::Drop)])?;
         let on_missing = OnInvalid::named(&mut s, "on_missing")?;
         let inputs = s.objects("inputs")?.into_iter().map(Input::new).collect::<Result<Vec<_>, _>>()?;
-        let interval = Interval::new(s)?;
+        let unique = unique_side(&mut s, &inputs)?;
+        let interval = Interval::new(s, unique)?;
         let inputs = inputs.try_into().map_err(|_| "join needs a derivation with two inputs")?;
         Ok(Config { inputs, outer, interval, max_matches, late, on_invalid, on_missing })
+    }
+}
+
+fn unique_side(s: &mut Settings, inputs: &[Input]) -> Result<Option<usize>, String> {
+    let Some(topic) = s.string("unique")? else { return Ok(None) };
+    match inputs.iter().position(|input| input.topic == topic) {
+        None if !inputs.is_empty() => Err(s.error("unique", format!("is {topic:?}; it must be the topic of an input"))),
+        side => Ok(side),
     }
 }

@@ -1,7 +1,7 @@
 //! Joins the records of a derivation's two inputs by key, within an interval of event time.
 //!
 //! Each record is stored, and is paired with the stored records of the other input. A pair is thus emitted once, by the
-//! record that has the greater offset.
+//! record that has the greater offset. A record that has found its partner in a "unique" input is not stored.
 
 mod config;
 mod input;
@@ -25,6 +25,7 @@ const CODE_LATE: u16 = 3;
 const CODE_NO_KEY: u16 = 4;
 /// The broker pauses the derivation at this code, whatever the stage's on_error is.
 const CODE_HOT_KEY: u16 = 5;
+const CODE_REPEATED: u16 = 6;
 
 /// The end of the year 9999. The broker's watermarks ignore greater timestamps.
 const MAX_TIMESTAMP: i64 = 253_402_300_799_999;
@@ -87,7 +88,7 @@ impl Bulk for Join {
 }
 
 impl Join {
-    /// Reports whether the record is stored and its search is complete.
+    /// Reports whether the record is accepted and its search is complete.
     fn accept(&mut self, r: &Record, value: &[u8], now: i64, out: &mut Output) -> Result<bool, (u16, String)> {
         let side = self.config.inputs.iter().position(|input| equal(input.topic.as_bytes(), r.batch.topic()));
         let side = side.expect("the record is from neither input");
@@ -109,9 +110,26 @@ impl Join {
         }
         let offset = r.offset().unwrap_or(r.index() as i64);
         let id = Id { key: &key, side, position: Position { at, offset } };
-        let Some(why) = self.lateness(id, now) else { return Ok(self.add(id, value, out)) };
-        self.refuse_late(why, now, out);
+        let interval = self.config.interval;
+        if let Some(why) = self.lateness(id, now) {
+            self.refuse_late(why, now, out);
+        } else if interval.unique == Some(side) && search::is_repeated(id, interval, &mut self.store) {
+            self.refuse_repeated(side, out);
+        } else {
+            return Ok(self.add(id, value, out));
+        }
         Ok(false)
+    }
+
+    /// The partners of the record may be gone, so "on_invalid" cannot drop it unnoticed.
+    #[inline(never)]
+    fn refuse_repeated(&self, side: usize, out: &mut Output) {
+        let topic = &self.config.inputs[side].topic;
+        let why = format!("{topic} has another record with this join key within the length of the interval");
+        out.reject(
+            CODE_REPEATED,
+            &format!(r#"{why}; remove repetitions from that topic, or remove "unique" and replay"#),
+        );
     }
 
     #[inline(never)]
@@ -168,6 +186,9 @@ impl Join {
         else {
             return false;
         };
+        if status == Status::Matched && is_complete && interval.unique == Some(1 - id.side) {
+            return true;
+        }
         let spread = is_complete.then(|| interval.spread()); // a further step needs a run with the record's id
         let run = self.store.add(id, status, value, spread);
         if status == Status::Unmatched && self.config.outer[id.side] {

@@ -58,17 +58,22 @@ pub struct Member {
     /// The indexes of its status, of its value and of the next record.
     start: usize,
     value: usize,
-    pub end: usize,
+    end: usize,
 }
 
 impl Member {
     /// Reads the record at an index of a run whose records have headers.
     #[inline(always)]
-    pub fn at(several: &[u8], start: usize) -> Option<Self> {
+    fn at(several: &[u8], start: usize) -> Option<Self> {
         let header: &[u8; HEADER] = several.get(start..)?.first_chunk()?;
         let length = u32::from_be_bytes(header[HEADER - 4..].try_into().expect("four bytes")) as usize;
         let (position, value) = (Position::read(&header[1..]), start + HEADER);
         Some(Member { status: Status::of(header[0]), position, start, value, end: value + length })
+    }
+
+    #[inline(always)]
+    fn all_from(first: Option<Self>, run: &[u8]) -> impl Iterator<Item = Self> + '_ {
+        std::iter::successors(first, move |member| Member::at(run, member.end))
     }
 
     #[inline(always)]
@@ -90,7 +95,7 @@ pub struct Run {
 
 impl Run {
     /// The index of the first record that has a header.
-    pub const FIRST: usize = 1;
+    const FIRST: usize = 1;
 
     /// Writes a run whose records have headers to empty `bytes`.
     pub fn begin(bytes: &mut Vec<u8>, position: Position, status: Status, value: &[u8]) {
@@ -132,7 +137,13 @@ impl Run {
                 Some(Member { status, position, start: 0, value: 1, end: self.bytes.len() })
             }
         };
-        std::iter::successors(first, move |member| Member::at(&self.bytes, member.end))
+        Member::all_from(first, &self.bytes)
+    }
+
+    /// Is `members` for the bytes of an open run, which may be empty.
+    #[inline(always)]
+    pub fn members_of(several: &[u8]) -> impl Iterator<Item = Member> + '_ {
+        Member::all_from(Member::at(several, Run::FIRST), several)
     }
 
     /// Gives the chosen records the status `Reported`.

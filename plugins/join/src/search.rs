@@ -56,12 +56,10 @@ impl<'a> Search<'a> {
             return None;
         }
         partners.clear();
-        let mut start = Run::FIRST;
-        while let Some(member) = Member::at(&newest.bytes, start) {
+        for member in Run::members_of(&newest.bytes) {
             if self.is_partner(member) {
                 partners.push(member);
             }
-            start = member.end;
         }
         if partners.len() > 1 {
             sort(partners);
@@ -108,6 +106,29 @@ impl<'a> Search<'a> {
             && member.position.offset < self.id.position.offset
             && (self.earliest..=self.latest).contains(&member.position.at)
     }
+}
+
+/// Reports whether a stored record of the same join key and side could share a partner with a new one.
+#[inline(never)]
+pub fn is_repeated(id: Id, interval: Interval, store: &mut Store) -> bool {
+    let (at, layout) = (id.position.at, store.layout(interval.spread()));
+    let is_near = |member: Member| (member.position.at - at).abs() <= interval.length();
+    let newest = store.newest(id);
+    if Run::members_of(&newest.bytes).any(is_near) {
+        return true;
+    }
+    if newest.sealed == 0 && !layout.uncounted {
+        return false;
+    }
+    let distance = interval.length() + layout.spread;
+    let mut next = Position { at: (at - distance).max(0), offset: 0 };
+    while let Some(Stored { run, .. }) = store.first(id.with(next), at + distance) {
+        if run.members().any(is_near) {
+            return true;
+        }
+        next = Position { offset: run.anchor.offset + 1, ..run.anchor };
+    }
+    false
 }
 
 #[inline(never)]

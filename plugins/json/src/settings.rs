@@ -131,6 +131,11 @@ impl<'a> Settings<'a> {
         Ok((fields, texts))
     }
 
+    /// An object with its own keys.
+    pub fn object(&mut self, key: &'static str) -> Result<Option<Settings<'a>>, String> {
+        self.of_kind(key, Kind::Object, "an object")?.map(|v| Settings::at(format!("{}{key}.", self.place), v)).transpose()
+    }
+
     /// Objects in an array, each with its own keys.
     pub fn objects(&mut self, key: &'static str) -> Result<Vec<Settings<'a>>, String> {
         let list = self.list(key)?;
@@ -139,10 +144,7 @@ impl<'a> Settings<'a> {
 
     /// The members of an object whose keys are the user's own.
     pub fn pairs(&mut self, key: &'static str) -> Result<Vec<(String, &'a [u8])>, String> {
-        match self.of_kind(key, Kind::Object, "an object")? {
-            None => Ok(Vec::new()),
-            Some(v) => Ok(Settings::at(format!("{}{key}.", self.place), v)?.members.into_iter().map(|m| (m.0, m.1)).collect()),
-        }
+        Ok(self.object(key)?.map_or_else(Vec::new, |object| object.members.into_iter().map(|m| (m.0, m.1)).collect()))
     }
 
     /// Refuses keys that nobody has asked for.

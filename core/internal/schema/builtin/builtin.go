@@ -52,12 +52,12 @@ type Field struct {
 	schema.Path
 }
 
-// pathSettings lists the settings that name fields of the input value.
+// pathSettings lists the settings that name fields of the input value. A dot leads into an object.
 var pathSettings = map[string][]string{
 	"redact": {"remove", "mask", "hash"}, "pii": {"fields"}, "project": {"fields"}, "rename": {"fields"},
 	"cast": {"fields"}, "split": {"field"}, "rekey": {"fields"}, "enrich": {"by"}, "sample": {"by"}, "dedupe": {"by"},
 	"unique": {"by"}, "convert": {"columns"}, "lookup": {"key"}, "compute": {"remove"},
-	"aggregate": {"by", "fields", "distinct", "first", "last", "rank_by"},
+	"aggregate": {"by", "fields", "distinct", "first", "last", "rank_by", "subtotals.by", "subtotals.fields", "subtotals.distinct"},
 }
 
 // Fields returns the fields of the value that a plugin reads with a configuration, except those in conditions and
@@ -69,7 +69,7 @@ func Fields(name string, config []byte) (all []Field) {
 	}
 	for _, setting := range pathSettings[name] {
 		rooted := setting == "by" || setting == "rank_by" || name == "lookup" // it can also name the key, the whole value or a header
-		for _, text := range texts(settings[setting], name == "project" || name == "lookup") {
+		for _, text := range texts(settingAt(settings, setting), name == "project" || name == "lookup") {
 			if name == "aggregate" {
 				text = aggregatedField(setting, text)
 			}
@@ -90,6 +90,14 @@ func Fields(name string, config []byte) (all []Field) {
 	return all
 }
 
+func settingAt(settings map[string]any, name string) any {
+	if outer, inner, nested := strings.Cut(name, "."); nested {
+		settings, _ = settings[outer].(map[string]any)
+		name = inner
+	}
+	return settings[name]
+}
+
 // aggregatedField returns the path in a setting of aggregate, or "" if it names the whole value, the timestamp or a total.
 func aggregatedField(setting, text string) string {
 	switch {
@@ -98,7 +106,7 @@ func aggregatedField(setting, text string) string {
 			return path
 		}
 		return strings.TrimSuffix(text, " desc")
-	case setting == "rank_by", setting != "fields" && text == "value":
+	case setting == "rank_by", text == "value" && setting != "fields" && !strings.HasPrefix(setting, "subtotals."):
 		return ""
 	}
 	return text

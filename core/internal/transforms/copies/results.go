@@ -10,10 +10,12 @@ import (
 // setting cannot hide a copy.
 var understood = map[string][]string{
 	"compute": {"set", "remove", "value", "key", "headers", "timestamp", "max_ahead", "tombstones", "on_missing", "on_invalid"},
-	"join":    {"type", "within", "before", "after", "grace", "max_lag", "late", "late_topic", "max_matches", "on_missing", "on_invalid"},
+	"join": {
+		"type", "within", "before", "after", "grace", "max_lag", "unique", "late", "late_topic", "max_matches", "on_missing", "on_invalid",
+	},
 	"aggregate": {
 		"by", "fields", "distinct", "first", "last", "top_records", "top_groups", "rank_by", "ties", "threshold", "threshold_of",
-		"size", "advance", "gap", "max_length", "sliding", "grace", "emit", "late", "late_topic", "on_invalid",
+		"size", "advance", "gap", "max_length", "sliding", "grace", "emit", "late", "late_topic", "on_invalid", "subtotals",
 	},
 }
 
@@ -63,6 +65,8 @@ func (s stage) aggregated(in marks) marks {
 			in.outside = true
 		case f.Setting == "fields":
 			paths = append(paths, []string{"fields", f.Text})
+		case f.Setting == "subtotals.by", f.Setting == "subtotals.fields": // the counts show which values the records have
+			paths = append(paths, []string{"subtotals"})
 		}
 	}
 	return in.at(paths)

@@ -63,6 +63,9 @@ func TestStagesMoveTheField(t *testing.T) {
 		{"aggregate", `{"first":["user"],"last":["value","id"]}`, "user.mail", "", "first.user.mail last.value.user.mail tombstones_dropped"},
 		{"aggregate", `{"last":["id"],"distinct":["mail"],"sliding":"1m","threshold":2}`, "mail", "", ""},
 		{"aggregate", `{"top_records":3,"rank_by":"value.age"}`, "mail", "", "top.mail tombstones_dropped"},
+		{"aggregate", `{"subtotals":{"by":"city","values":["Oslo"],"fields":["salary"]}}`, "salary", "", "subtotals tombstones_dropped"},
+		{"aggregate", `{"subtotals":{"by":"city","values":["Oslo"]}}`, "city", "", "subtotals tombstones_dropped"},
+		{"aggregate", `{"subtotals":{"by":"city","values":["Oslo"],"distinct":["mail"]}}`, "mail", "", ""},
 		{"aggregate", `{"median":["age"]}`, "mail", "", "* key unknown_stage"},
 		{"lookup", `{"into":"row"}`, "", "mail", "row.mail looked_up"},
 		{"lookup", `{"into":"row","rows":"text"}`, "", "mail", "row looked_up"},
@@ -151,7 +154,8 @@ func TestJoinMovesTheField(t *testing.T) {
 func TestStateOfAggregateHasMoreThanItsResults(t *testing.T) {
 	for config, want := range map[string]bool{
 		`{"distinct":["mail"]}`: true, `{"distinct":["value"]}`: true, `{"last":["value"]}`: true,
-		`{"top_records":1,"rank_by":"timestamp"}`: true, `{"distinct":["id"],"first":["id"],"gap":"1m"}`: false,
+		`{"subtotals":{"by":"n","values":[1],"distinct":["mail"]}}`: true,
+		`{"top_records":1,"rank_by":"timestamp"}`:                   true, `{"distinct":["id"],"first":["id"],"gap":"1m"}`: false,
 	} {
 		if got := newStage(flow.Node{}, metadata.Stage{Config: []byte(config)}, "aggregate").stores(markAt("mail")); got != want {
 			t.Errorf("%s: got %v", config, got)
