@@ -13,31 +13,26 @@ derivations:
         config:
           value:
             bidder: value.bidder
-            bidder1: if(value.price < 10000, value.bidder)
-            bidder2: if(value.price >= 10000 and value.price < 1000000, value.bidder)
-            bidder3: if(value.price >= 1000000, value.bidder)
             auction: value.auction
-            auction1: if(value.price < 10000, value.auction)
-            auction2: if(value.price >= 10000 and value.price < 1000000, value.auction)
-            auction3: if(value.price >= 1000000, value.auction)
+            rank: if(value.price < 10000, 1, value.price < 1000000, 2, 3)
       - module: aggregate
         config:
           size: 1d
-          fields: [bidder1, bidder2, bidder3]
-          distinct: [bidder, bidder1, bidder2, bidder3, auction, auction1, auction2, auction3]
+          distinct: [bidder, auction]
+          subtotals: {by: rank, values: [1, 2, 3], distinct: [bidder, auction]}
       - module: compute
         config:
           value:
             day: formatTime(value.start, '%Y-%m-%d')
             total_bids: value.count
-            rank1_bids: coalesce(value.fields.bidder1.count, 0)
-            rank2_bids: coalesce(value.fields.bidder2.count, 0)
-            rank3_bids: coalesce(value.fields.bidder3.count, 0)
+            rank1_bids: value.subtotals['1'].count
+            rank2_bids: value.subtotals['2'].count
+            rank3_bids: value.subtotals['3'].count
             total_bidders: value.distinct.bidder
-            rank1_bidders: value.distinct.bidder1
-            rank2_bidders: value.distinct.bidder2
-            rank3_bidders: value.distinct.bidder3
+            rank1_bidders: value.subtotals['1'].distinct.bidder
+            rank2_bidders: value.subtotals['2'].distinct.bidder
+            rank3_bidders: value.subtotals['3'].distinct.bidder
             total_auctions: value.distinct.auction
-            rank1_auctions: value.distinct.auction1
-            rank2_auctions: value.distinct.auction2
-            rank3_auctions: value.distinct.auction3
+            rank1_auctions: value.subtotals['1'].distinct.auction
+            rank2_auctions: value.subtotals['2'].distinct.auction
+            rank3_auctions: value.subtotals['3'].distinct.auction

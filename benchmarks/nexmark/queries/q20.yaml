@@ -13,7 +13,7 @@ derivations:
       - module: filter
         config:
           keep: topic == 'bids' or value.category == 10
-      - {module: join, config: {within: 10s, max_lag: 0s}}
+      - {module: join, config: {within: 10s, max_lag: 0s, unique: auctions}}
       - module: compute
         config:
           value:

@@ -13,7 +13,7 @@ derivations:
       - module: filter
         config:
           keep: value.category == 10 or value.state in ['or', 'id', 'ca']
-      - {module: join, config: {within: 10s, max_lag: 0s}}
+      - {module: join, config: {within: 10s, max_lag: 0s, unique: persons}}
       - module: compute
         config:
           value:

@@ -11,11 +11,11 @@ derivations:
     output: q4-winners
     idle_timeout_ms: -1
     stages:
-      - {module: compute, config: {remove: [item_name, description, initial_bid, reserve, seller, bidder, channel, url, extra]}}
-      - {module: join, config: {after: 20s, max_lag: 0s}}
+      - {module: compute, config: {remove: [item_name, description, initial_bid, reserve, seller, bidder, channel, url, date_time, extra]}}
+      - {module: join, config: {after: 20s, max_lag: 0s, unique: auctions}}
       - module: filter
         config:
-          keep: value.bids.date_time <= value.auctions.expires
+          keep: timestamp <= value.auctions.expires
       # The bids of an auction are less than 20 seconds apart, so they form one session.
       - {module: aggregate, config: {gap: 20s, fields: [bids.price], first: [auctions.category]}}
       - module: compute

@@ -11,18 +11,18 @@ derivations:
     output: q6-winners
     idle_timeout_ms: -1
     stages:
-      - {module: compute, config: {remove: [item_name, description, channel, url, extra]}}
-      - {module: join, config: {after: 20s, max_lag: 0s}}
+      - {module: compute, config: {remove: [item_name, description, initial_bid, reserve, category, bidder, channel, url, date_time, extra]}}
+      - {module: join, config: {after: 20s, max_lag: 0s, unique: auctions}}
       - module: filter
         config:
-          keep: value.bids.date_time <= value.auctions.expires
+          keep: timestamp <= value.auctions.expires
       - module: compute
         config:
           value:
             id: value.auctions.id
             seller: value.auctions.seller
             price: value.bids.price
-            time: value.bids.date_time
+            time: timestamp
       # The bids of an auction are less than 20 seconds apart, so they form one session.
       - {module: aggregate, config: {gap: 20s, top_records: 1, rank_by: [value.price, timestamp asc]}}
       - {module: split, config: {field: top}}

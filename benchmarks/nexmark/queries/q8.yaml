@@ -12,11 +12,17 @@ derivations:
     stages:
       - module: compute
         config:
-          key: ["if(topic == 'persons', value.id, value.seller)", "truncateTime(timestamp, 10s)"]
+          key: if(topic == 'persons', value.id, value.seller)
           value:
-            id: value.id
             name: value.name
-            starttime: truncateTime(timestamp, 10s)
-      - {module: join, config: {within: 10s, max_lag: 0s}}
-      - {module: unique, config: {within: 10s}}
-      - {module: compute, config: {value: value.persons}}
+            auction: if(topic == 'auctions', true)
+      - {module: aggregate, config: {size: 10s, first: [name, auction]}}
+      - module: filter
+        config:
+          keep: value.first.name != null and value.first.auction != null
+      - module: compute
+        config:
+          value:
+            id: number(key)
+            name: value.first.name
+            starttime: value.start

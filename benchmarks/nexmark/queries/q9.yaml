@@ -11,10 +11,10 @@ derivations:
     idle_timeout_ms: -1
     stages:
       - {module: compute, config: {remove: [channel, url]}}
-      - {module: join, config: {after: 20s, max_lag: 0s}}
+      - {module: join, config: {after: 20s, max_lag: 0s, unique: auctions}}
       - module: filter
         config:
-          keep: value.bids.date_time <= value.auctions.expires
+          keep: timestamp <= value.auctions.expires
       # The bids of an auction are less than 20 seconds apart, so they form one session.
       - {module: aggregate, config: {gap: 20s, top_records: 1, rank_by: [value.bids.price, timestamp asc]}}
       - {module: split, config: {field: top}}
