@@ -31,15 +31,22 @@ type unapplied struct {
 type kept struct {
 	raft.Log
 	buffer *recycle.Buffer
+	spare  int // its share of the buffer's other bytes
 }
+
+func (e *kept) bytes() int { return keptBytes(&e.Log) + e.spare }
 
 func payloadBytes(e *raft.Log) int { return len(e.Data) + len(e.Extensions) }
 
 // keep takes the entries that a follower has just stored, as far as there is room. It retains buffer, which holds them all.
 func (u *unapplied) keep(entries []*raft.Log, buffer *recycle.Buffer) {
+	spare := buffer.Size()
+	for _, e := range entries {
+		spare -= payloadBytes(e)
+	}
 	for _, e := range entries {
 		if isKept(e) {
-			if buffer.Retain(); !u.add(&kept{*e, buffer}) {
+			if buffer.Retain(); !u.add(&kept{*e, buffer, max(spare, 0) / len(entries)}) {
 				return
 			}
 		}
@@ -54,7 +61,7 @@ func (u *unapplied) keepCopies(entries []*raft.Log, allocate func(int) ([]byte, 
 			continue
 		}
 		data, buffer := allocate(len(e.Data))
-		own := &kept{*e, buffer}
+		own := &kept{*e, buffer, max(buffer.Size()-len(e.Data), 0)}
 		own.Data, own.Extensions = append(data[:0], e.Data...), slices.Clone(e.Extensions)
 		if !u.add(own) {
 			return
@@ -70,11 +77,11 @@ func (u *unapplied) add(e *kept) bool {
 	defer u.mu.Unlock()
 	i, _ := u.searchLocked(e.Index)
 	u.deleteLocked(i, len(u.entries))
-	if u.bytes+keptBytes(&e.Log) > unappliedBytes {
+	if u.bytes+e.bytes() > unappliedBytes {
 		e.buffer.Release()
 		return false
 	}
-	u.entries, u.bytes = append(u.entries, e), u.bytes+keptBytes(&e.Log)
+	u.entries, u.bytes = append(u.entries, e), u.bytes+e.bytes()
 	return true
 }
 
@@ -114,7 +121,7 @@ func (u *unapplied) searchLocked(index uint64) (i int, found bool) {
 
 func (u *unapplied) deleteLocked(from, to int) {
 	for _, e := range u.entries[from:to] {
-		u.bytes -= keptBytes(&e.Log)
+		u.bytes -= e.bytes()
 		e.buffer.Release()
 	}
 	if from == 0 && to < len(u.entries) { // moving the rest for each applied entry would take quadratic time

@@ -58,6 +58,32 @@ func TestUnappliedEntriesAreBounded(t *testing.T) {
 	}
 }
 
+func TestBoundIncludesTheUnusedPartOfBuffers(t *testing.T) {
+	oversized := func(n int) ([]byte, *recycle.Buffer) {
+		data, buffer := recycle.Get(1 << 20)
+		return data[:n], buffer
+	}
+	var leader, follower unapplied
+	for index := range uint64(20) {
+		entries := []*raft.Log{{Index: 1 + index, Term: 1, Data: make([]byte, 400<<10)}}
+		leader.keepCopies(entries, oversized)
+		_, buffer := oversized(0)
+		follower.keep(entries, buffer)
+	}
+	for name, u := range map[string]*unapplied{"leader": &leader, "follower": &follower} {
+		held := 0
+		for _, e := range u.entries {
+			held += e.buffer.Size()
+		}
+		if held == 0 || held > unappliedBytes {
+			t.Errorf("the %s holds %d bytes", name, held)
+		}
+		if u.dropBefore(math.MaxUint64); u.bytes != 0 {
+			t.Errorf("the %s has %d bytes left", name, u.bytes)
+		}
+	}
+}
+
 // The entries of one request share a buffer, which is released with the last entry or reader.
 func TestKeptEntriesHoldTheirMemory(t *testing.T) {
 	var u unapplied

@@ -82,6 +82,14 @@ func (b *Buffer) Release() {
 	}
 }
 
+// Size returns the memory that a reference keeps in use, or 0 for a nil Buffer.
+func (b *Buffer) Size() int {
+	if b == nil {
+		return 0
+	}
+	return len(b.data)
+}
+
 // References returns the current number of references.
 func (b *Buffer) References() int { return int(b.references.Load()) }
 
