@@ -8,6 +8,9 @@ import (
 // One scan of the base reads ahead until it reaches either limit.
 const readAheadEntries, readAheadBytes = 64, 256 << 10
 
+// maxReadAheadEntries is what the limit can grow to while all entries are used.
+const maxReadAheadEntries = 1024
+
 // readAhead serves scans that move forward in small steps, and the reads of what they find. Beginning a scan of the base
 // costs far more than continuing it. It must be reset when the base changes.
 type readAhead struct {
@@ -16,14 +19,24 @@ type readAhead struct {
 	from, to string // entries has all that the base has in this range
 	entries  []baseEntry
 	data     []byte // of entries
+	at       int    // the result of the previous search
+	steps    int    // the searches since the last load that have found the next entry
 }
 
 type baseEntry struct{ key, value []byte }
 
 func (r *readAhead) reset() { *r = readAhead{eager: r.eager} }
 
-func (r *readAhead) search(key []byte) (int, bool) {
-	return slices.BinarySearchFunc(r.entries, key, func(e baseEntry, key []byte) int { return bytes.Compare(e.key, key) })
+func (r *readAhead) search(key []byte) (at int, found bool) {
+	has := func(i int) bool { return i < len(r.entries) && bytes.Equal(r.entries[i].key, key) }
+	switch {
+	case has(r.at + 1):
+		r.at, r.steps = r.at+1, r.steps+1
+	case !has(r.at):
+		r.at, found = slices.BinarySearchFunc(r.entries, key, func(e baseEntry, key []byte) int { return bytes.Compare(e.key, key) })
+		return r.at, found
+	}
+	return r.at, true
 }
 
 // get returns the base's value if the key is in the range that was read. The value is valid until the next load.
@@ -69,10 +82,11 @@ func (r *readAhead) continues(from string) bool {
 
 func (r *readAhead) load(base Base, from, end string) error {
 	clear(r.entries)
-	r.from, r.to, r.entries = from, end, r.entries[:0]
+	limit := min(max(2*r.steps, readAheadEntries), maxReadAheadEntries)
+	r.from, r.to, r.entries, r.at, r.steps = from, end, r.entries[:0], 0, 0
 	data := r.data[:0]
 	err := base.Scan(from, end, func(key, value []byte) bool {
-		if len(r.entries) == readAheadEntries || len(data) >= readAheadBytes {
+		if len(r.entries) == limit || len(data) >= readAheadBytes {
 			r.to = string(key)
 			return false
 		}

@@ -38,3 +38,20 @@ func TestReadAheadAnswersAsItsBaseDoes(t *testing.T) {
 		}
 	})
 }
+
+func TestReadAheadGrowsOnlyWhileItsEntriesAreUsed(t *testing.T) {
+	const n = 8 * maxReadAheadEntries
+	for stride, want := range map[int]int{1: maxReadAheadEntries, 5: readAheadEntries} {
+		table, _ := evenKeys(2 * n)
+		longest := 0
+		for i := 0; i < n; i += stride {
+			if value, _ := table.Stage("s").Get(numbered(2 * i)); !bytes.Equal(value, numbered(2*i)) {
+				t.Fatalf("key %d has %q", 2*i, value)
+			}
+			longest = max(longest, len(table.reads.ahead.entries))
+		}
+		if longest != want {
+			t.Errorf("stride %d: a scan read %d entries, want %d", stride, longest, want)
+		}
+	}
+}
