@@ -65,6 +65,10 @@ func TestAggregateUpdates(t *testing.T) {
 			`1 a {"s":null} > a {"count":4,"subtotals":{"1":{"count":2},"ok":{"count":1},"true":{"count":0}}}`,
 			`1 a {"s":[true]} > a {"count":5,"subtotals":{"1":{"count":2},"ok":{"count":1},"true":{"count":0}}}`,
 		},
+		"subtotals of fields with reserved names": {
+			`{"subtotals":{"by":"value.key","values":[1],"distinct":["value.value"]}}`,
+			`1 a {"key":1,"value":7} > a {"count":1,"subtotals":{"1":{"count":1,"distinct":{"value.value":1}}}}`,
+		},
 		"a subtotal reads only the fields of its own records": {
 			`{"subtotals":{"by":"s","values":["x"],"fields":["n"]}}`,
 			`1 a {"s":"y","n":"text"} > a {"count":1,"subtotals":{"x":{"count":0,"fields":{"n":{"count":0}}}}}`,
@@ -187,6 +191,8 @@ func TestAggregateRefusesMistakesInSubtotals(t *testing.T) {
 	refusals(t, "aggregate", map[string]string{
 		`{"subtotals":["s"]}`:                                                                                "an object",
 		`{"subtotals":{"values":[1]}}`:                                                                       `needs "by"`,
+		`{"subtotals":{"by":"key","values":[1]}}`:                                                            `write "value.key"`,
+		`{"subtotals":{"by":"s","values":[1],"distinct":["value"]}}`:                                         `write "value.value"`,
 		`{"subtotals":{"by":"s"}}`:                                                                           `1 to 32 "values"`,
 		`{"subtotals":{"by":"s","values":[1,"1"]}}`:                                                          "twice",
 		`{"subtotals":{"by":"s","values":[null]}}`:                                                           "in place of a string",

@@ -32,12 +32,22 @@ impl Subtotals {
         };
         let (by, list) = (s.string("by")?, s.list("values")?);
         let mut columns = |key| s.paths(key).map(|all| all.into_iter().map(|f| Column::new(f, false)).collect());
-        let (fields, distinct): (Vec<_>, _) = (columns("fields")?, columns("distinct")?);
+        let (fields, distinct): (Vec<_>, Vec<_>) = (columns("fields")?, columns("distinct")?);
         s.finish()?;
         let by = by.ok_or(r#""subtotals" needs "by", a field such as "status""#)?;
+        // For the group, these words stand for parts of the record.
+        if let word @ ("key" | "value") = &*by {
+            return Err(only_fields("by", word));
+        }
+        if distinct.iter().any(|column| column.text == "value") {
+            return Err(only_fields("distinct", "value"));
+        }
         let by = Field::new(&by).map_err(|why| format!(r#""subtotals.by" has a mistake: {why}"#))?;
-        if !(1..=MAX_VALUES).contains(&list.len()) || fields.len() > MAX_FIELDS {
-            return Err(format!(r#""subtotals" takes 1 to {MAX_VALUES} "values", and up to {MAX_FIELDS} "fields""#));
+        if !(1..=MAX_VALUES).contains(&list.len()) {
+            return Err(format!(r#""subtotals" needs 1 to {MAX_VALUES} "values""#));
+        }
+        if fields.len() > MAX_FIELDS {
+            return Err(format!(r#""subtotals.fields" takes {MAX_FIELDS} fields"#));
         }
         let mut values = Vec::new();
         for json in list {
@@ -72,6 +82,10 @@ impl Subtotals {
             Column::named(name)
         })
     }
+}
+
+fn only_fields(setting: &str, word: &str) -> String {
+    format!(r#""subtotals.{setting}" takes only fields of the value; for a field named {word}, write "value.{word}""#)
 }
 
 impl Value {

@@ -106,7 +106,7 @@ func aggregatedField(setting, text string) string {
 			return path
 		}
 		return strings.TrimSuffix(text, " desc")
-	case setting == "rank_by", text == "value" && setting != "fields" && !strings.HasPrefix(setting, "subtotals."):
+	case setting == "rank_by", text == "value" && !strings.HasSuffix(setting, "fields"):
 		return ""
 	}
 	return text

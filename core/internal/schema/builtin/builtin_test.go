@@ -47,7 +47,7 @@ func TestFields(t *testing.T) {
 		{"aggregate", `{"by":"value.a","fields":["n"]}`, "by[[a]] fields[[n]] "},
 		{"aggregate", `{"distinct":["u"],"first":["value"],"last":["n"],"rank_by":"sum(n)"}`, "distinct[[u]] last[[n]] "},
 		{"aggregate", `{"rank_by":["value.a asc","timestamp","value.b desc"]}`, "rank_by[[a]] rank_by[[b]] "},
-		{"aggregate", `{"subtotals":{"by":"s","values":[1],"distinct":["value"]}}`, "subtotals.by[[s]] subtotals.distinct[[value]] "},
+		{"aggregate", `{"subtotals":{"by":"s","values":[1],"fields":["value"],"distinct":["u"]}}`, "subtotals.by[[s]] subtotals.fields[[value]] subtotals.distinct[[u]] "},
 		{"dedupe", `{"by":"key"}`, ""},
 		{"convert", `{"to":"json","columns":["a"]}`, ""},
 		{"lookup", `{"table":"t","key":"value.a.b","into":"c","fields":["d"]}`, "key[[a b]] "},
