@@ -137,10 +137,12 @@ func (h *joinRun) send(j joined) joinOutcome {
 	h.t.Helper()
 	j.n = h.offset
 	outcome := h.run(j.side, record.Record{Key: []byte(j.key), Timestamp: j.at, Value: []byte(j.value())})
-	if outcome == joinLate {
+	switch outcome {
+	case joinLate:
 		h.late++
-	} else if outcome == joinAccepted {
+	case joinAccepted:
 		h.accepted = append(h.accepted, j)
+	case joinRepeated:
 	}
 	return outcome
 }
