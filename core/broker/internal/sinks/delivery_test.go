@@ -146,16 +146,16 @@ func TestRefusalHaltsWithoutDeadLetterTopic(t *testing.T) {
 
 func TestRefusedBatchIsSplit(t *testing.T) {
 	w := start(t)
-	w.refuse("bad")
+	w.refuse("wrong") // it must not occur in the hexadecimal ids
 	texts := numbered(0, 100, 3)
-	texts[17], texts[18], texts[90] = "k0=bad1", "k1=bad2", "k2=bad3"
+	texts[17], texts[18], texts[90] = "k0=wrong1", "k1=wrong2", "k2=wrong3"
 	w.produce("in", texts...)
 	spec := w.spec()
 	spec.DeadLetterTopic, spec.BatchSize = "dead", 100
 	w.put(spec)
 	w.awaitCounts(api.SinkCounts{Delivered: 97, DeadLettered: 3})
-	wantValues(t, valuesOf(w.records("dead")), "bad1", "bad2", "bad3")
-	accepted := strings.Join(slices.DeleteFunc(w.bodies(), func(body string) bool { return strings.Contains(body, "bad") }), "")
+	wantValues(t, valuesOf(w.records("dead")), "wrong1", "wrong2", "wrong3")
+	accepted := strings.Join(slices.DeleteFunc(w.bodies(), func(body string) bool { return strings.Contains(body, "wrong") }), "")
 	if n := strings.Count(accepted, `"id"`); n != 97 || len(w.bodies()) > 40 {
 		t.Errorf("%d records were accepted, in %d requests", n, len(w.bodies()))
 	}
