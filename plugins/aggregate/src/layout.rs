@@ -81,7 +81,7 @@ pub struct Layout {
 impl Layout {
     /// `s` reads `config`.
     pub fn new(s: &mut Settings, config: &str) -> Result<Self, String> {
-        let fields: Vec<_> = s.paths("fields")?.into_iter().map(|field| Column::new(field, false)).collect();
+        let fields = Column::of_fields(s, "fields")?;
         let (distinct, mut picks) = (columns(s, "distinct")?, columns(s, "first")?);
         let firsts = picks.len();
         picks.extend(columns(s, "last")?);
@@ -194,7 +194,12 @@ impl Layout {
 }
 
 impl Column {
-    pub fn new(field: Field, whole: bool) -> Self {
+    /// Reads a setting in which every path names a field.
+    pub fn of_fields(s: &mut Settings, setting: &'static str) -> Result<Vec<Self>, String> {
+        Ok(s.paths(setting)?.into_iter().map(|field| Column::new(field, false)).collect())
+    }
+
+    fn new(field: Field, whole: bool) -> Self {
         let mut name = Vec::new();
         json::quote(field.text.as_bytes(), &mut name);
         Column { text: field.text.clone(), field: (!whole).then_some(field), ..Column::named(name) }

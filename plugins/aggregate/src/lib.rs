@@ -5,6 +5,7 @@
 
 mod closed;
 mod config;
+mod counts;
 mod decimal;
 mod distinct;
 mod entries;

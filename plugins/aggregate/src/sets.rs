@@ -114,6 +114,10 @@ impl Values {
         self.inline.list.extend_from_slice(r.bytes());
     }
 
+    pub fn is_unused(&self) -> bool {
+        self.pages == 0 && self.inline.list.is_empty() && !self.keyed
+    }
+
     #[inline(always)]
     pub fn has_pending(&self) -> bool {
         self.pages > 0 && !self.inline.list.is_empty()

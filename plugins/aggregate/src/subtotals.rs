@@ -31,8 +31,7 @@ impl Subtotals {
             return Ok(None);
         };
         let (by, list) = (s.string("by")?, s.list("values")?);
-        let mut columns = |key| s.paths(key).map(|all| all.into_iter().map(|f| Column::new(f, false)).collect());
-        let (fields, distinct): (Vec<_>, Vec<_>) = (columns("fields")?, columns("distinct")?);
+        let (fields, distinct) = (Column::of_fields(&mut s, "fields")?, Column::of_fields(&mut s, "distinct")?);
         s.finish()?;
         let by = by.ok_or(r#""subtotals" needs "by", a field such as "status""#)?;
         // For the group, these words stand for parts of the record.

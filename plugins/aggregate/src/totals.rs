@@ -1,5 +1,6 @@
 //! The totals of some records of one group. They do not depend on the order of additions and merges.
 
+use crate::counts::Counts;
 use crate::input::Input;
 use crate::layout::{Column, Layout, Measure};
 use crate::rendered::Rendered;
@@ -18,6 +19,8 @@ const VERSION: u8 = 2;
 const PENDING_VERSION: u8 = 3;
 /// Totals with subtotals have this version, because earlier plugins would ignore that setting in the stored layout.
 const SUBTOTALS_VERSION: u8 = 4;
+/// Totals of this version also have the counts of removed subtotals.
+const REMOVED_VERSION: u8 = 5;
 /// Totals of this version have no `Values`.
 const KEYED_VERSION: u8 = 1;
 
@@ -32,8 +35,7 @@ pub struct Totals {
     pub layout: Rc<Layout>,
     /// With top records, it omits the records that were not among them.
     count: u64,
-    /// Of the subtotals.
-    counts: Vec<u64>,
+    counts: Counts,
     stats: Vec<Stats>,
     distinct: Vec<Set>,
     /// Empty in sessions and sliding windows.
@@ -51,7 +53,7 @@ impl Totals {
         let mut totals = Totals {
             layout: layout.clone(),
             count: 0,
-            counts: vec![0; layout.counts.len()],
+            counts: Counts::new(&layout.counts),
             stats: vec![Stats::default(); layout.fields.len()],
             distinct: vec![Set::default(); layout.distinct.len()],
             values: Values::default(),
@@ -96,7 +98,7 @@ impl Totals {
     pub fn restart(&mut self) {
         (self.count, self.partial) = (0, false);
         self.epoch += u64::from(!self.distinct.is_empty());
-        self.counts.fill(0);
+        self.counts.clear();
         self.stats.fill(Stats::default());
         self.distinct.iter_mut().zip(0..).for_each(|(set, index)| *set = Set { count: 0, epoch: self.epoch, index });
         for pick in &mut self.picks {
@@ -143,7 +145,7 @@ impl Totals {
         }
         self.count += 1;
         if let Some(i) = input.parts.subtotal {
-            self.counts[i] += 1;
+            self.counts.current[i] += 1;
         }
         for &(i, n) in &input.parts.numbers {
             self.stats[i].add(n);
@@ -188,7 +190,7 @@ impl Totals {
     /// Adds totals of the same layout. Their sets of distinct values must be disjoint, or not be counted yet.
     pub fn merge(&mut self, other: &Totals) {
         self.count += other.count;
-        self.counts.iter_mut().zip(&other.counts).for_each(|(own, other)| *own += other);
+        self.counts.merge(&other.counts);
         (self.partial, self.epoch) = (self.partial || other.partial, self.epoch.max(other.epoch));
         self.stats.iter_mut().zip(&other.stats).for_each(|(own, other)| own.merge(other));
         self.distinct.iter_mut().zip(&other.distinct).for_each(|(own, other)| own.count += other.count);
@@ -213,12 +215,14 @@ impl Totals {
     }
 
     pub fn encode(&self, to: &mut Vec<u8>) {
-        let version = if self.values.has_pending() { PENDING_VERSION } else { VERSION };
-        to.push(if self.counts.is_empty() { version } else { SUBTOTALS_VERSION });
+        to.push(match self.layout.subtotals {
+            _ if self.counts.has_removed() => REMOVED_VERSION,
+            Some(_) => SUBTOTALS_VERSION,
+            None if self.values.has_pending() => PENDING_VERSION,
+            None => VERSION,
+        });
         to.bytes(&self.layout.text).uint(self.count).uints([self.partial.into(), self.epoch]);
-        for &count in &self.counts {
-            to.uint(count);
-        }
+        self.counts.encode(to);
         self.stats.iter().for_each(|stats| stats.encode(to));
         for set in &self.distinct {
             to.uint(set.count).uints([set.epoch, set.index]);
@@ -237,7 +241,7 @@ impl Totals {
     pub fn read(&mut self, stored: &[u8]) {
         match stored {
             [b'{', ..] => self.parse(stored),
-            [KEYED_VERSION..=SUBTOTALS_VERSION, rest @ ..] => self.decode(stored, Reader(rest)),
+            [KEYED_VERSION..=REMOVED_VERSION, rest @ ..] => self.decode(stored, Reader(rest)),
             _ => panic!("{FOREIGN}"),
         }
     }
@@ -287,7 +291,7 @@ impl Totals {
             return self.adopt(Self::stored(stored));
         }
         (self.count, self.partial, self.epoch) = (r.uint(), r.flag(), r.uint());
-        self.counts.fill_with(|| r.uint());
+        self.counts.decode(&mut r, stored[0] == REMOVED_VERSION);
         self.stats.fill_with(|| Stats::decode(&mut r));
         let keyed = stored[0] == KEYED_VERSION;
         for (set, i) in self.distinct.iter_mut().zip(0..) {
@@ -309,6 +313,8 @@ impl Totals {
     /// Takes from totals of another layout what this one has too. The rest is partial.
     #[cold]
     fn adopt(&mut self, old: Totals) {
+        // Only `Values` can tell the distinct values of a removed column from those that it gets when it returns.
+        let values_return = old.has_sets() && old.values.is_unused();
         (self.epoch, self.values) = (old.epoch, old.values);
         self.restart();
         if old.count == 0 {
@@ -326,9 +332,12 @@ impl Totals {
         carry(&from.fields, &old.stats, &to.fields, &mut self.stats);
         let (firsts, lasts) = self.picks.split_at_mut(to.firsts);
         let complete = carry(&from.distinct, &old.distinct, &to.distinct, &mut self.distinct)
-            & carry(&from.counts, &old.counts, &to.counts, &mut self.counts)
+            & carry(&from.counts, &old.counts.current, &to.counts, &mut self.counts.current)
             & carry(&from.picks[..from.firsts], &old.picks, &to.picks[..to.firsts], firsts)
             & carry(&from.picks[from.firsts..], &old.picks[from.firsts..], &to.picks[to.firsts..], lasts);
+        if values_return {
+            self.counts.remember(&from.counts, &old.counts, &to.counts);
+        }
         (self.count, self.partial) = (old.count, old.partial || !complete || !same_top);
     }
 
@@ -372,7 +381,7 @@ impl Totals {
     fn render_subtotals(&self, subtotals: &Subtotals, to: &mut Vec<u8>) {
         let Subtotals { fields, distinct, .. } = subtotals;
         to.extend_from_slice(br#","subtotals":"#);
-        for (i, (value, &count)) in subtotals.values.iter().zip(&self.counts).enumerate() {
+        for (i, (value, &count)) in subtotals.values.iter().zip(&self.counts.current).enumerate() {
             to.push(if i == 0 { b'{' } else { b',' });
             json::append(&value.name, to);
             to.extend_from_slice(br#":{"count":"#);

@@ -106,7 +106,7 @@ func aggregatedField(setting, text string) string {
 			return path
 		}
 		return strings.TrimSuffix(text, " desc")
-	case setting == "rank_by", text == "value" && !strings.HasSuffix(setting, "fields"):
+	case setting == "rank_by", text == "value" && slices.Contains([]string{"distinct", "first", "last"}, setting):
 		return ""
 	}
 	return text
