@@ -13,8 +13,11 @@ import (
 // unappliedBytes bounds the entries that one group keeps in memory.
 const unappliedBytes = 8 << 20
 
+// entryBytes is about the memory of an entry without its payload.
+const entryBytes = 128
+
 // keptBytes is about the memory of an entry.
-func keptBytes(e *raft.Log) int { return 128 + payloadBytes(e) }
+func keptBytes(e *raft.Log) int { return entryBytes + payloadBytes(e) }
 
 // unapplied keeps commands in memory from when they are stored until they are applied. In that time a leader sends each to
 // every follower, and a follower hands it to the state machine; each of these would else read and check it again.
@@ -31,22 +34,28 @@ type unapplied struct {
 type kept struct {
 	raft.Log
 	buffer *recycle.Buffer
-	spare  int // its share of the buffer's other bytes
 }
 
-func (e *kept) bytes() int { return keptBytes(&e.Log) + e.spare }
+// bytesAt is the memory that the entry at position i adds to the others. The entries that share a buffer are adjacent, and
+// the first accounts for it.
+func (u *unapplied) bytesAt(i int) int {
+	switch e := u.entries[i]; {
+	case e.buffer == nil:
+		return keptBytes(&e.Log)
+	case i > 0 && u.entries[i-1].buffer == e.buffer:
+		return entryBytes + len(e.Extensions)
+	default:
+		return entryBytes + len(e.Extensions) + e.buffer.Size()
+	}
+}
 
 func payloadBytes(e *raft.Log) int { return len(e.Data) + len(e.Extensions) }
 
 // keep takes the entries that a follower has just stored, as far as there is room. It retains buffer, which holds them all.
 func (u *unapplied) keep(entries []*raft.Log, buffer *recycle.Buffer) {
-	spare := buffer.Size()
-	for _, e := range entries {
-		spare -= payloadBytes(e)
-	}
 	for _, e := range entries {
 		if isKept(e) {
-			if buffer.Retain(); !u.add(&kept{*e, buffer, max(spare, 0) / len(entries)}) {
+			if buffer.Retain(); !u.add(&kept{*e, buffer}) {
 				return
 			}
 		}
@@ -61,7 +70,7 @@ func (u *unapplied) keepCopies(entries []*raft.Log, allocate func(int) ([]byte, 
 			continue
 		}
 		data, buffer := allocate(len(e.Data))
-		own := &kept{*e, buffer, max(buffer.Size()-len(e.Data), 0)}
+		own := &kept{*e, buffer}
 		own.Data, own.Extensions = append(data[:0], e.Data...), slices.Clone(e.Extensions)
 		if !u.add(own) {
 			return
@@ -77,11 +86,11 @@ func (u *unapplied) add(e *kept) bool {
 	defer u.mu.Unlock()
 	i, _ := u.searchLocked(e.Index)
 	u.deleteLocked(i, len(u.entries))
-	if u.bytes+e.bytes() > unappliedBytes {
-		e.buffer.Release()
+	u.entries = append(u.entries, e)
+	if u.bytes += u.bytesAt(i); u.bytes > unappliedBytes {
+		u.deleteLocked(i, i+1)
 		return false
 	}
-	u.entries, u.bytes = append(u.entries, e), u.bytes+e.bytes()
 	return true
 }
 
@@ -120,8 +129,10 @@ func (u *unapplied) searchLocked(index uint64) (i int, found bool) {
 }
 
 func (u *unapplied) deleteLocked(from, to int) {
+	for i := from; i < min(to+1, len(u.entries)); i++ { // the next entry may take over a buffer
+		u.bytes -= u.bytesAt(i)
+	}
 	for _, e := range u.entries[from:to] {
-		u.bytes -= e.bytes()
 		e.buffer.Release()
 	}
 	if from == 0 && to < len(u.entries) { // moving the rest for each applied entry would take quadratic time
@@ -129,5 +140,8 @@ func (u *unapplied) deleteLocked(from, to int) {
 		u.entries = u.entries[to:]
 	} else {
 		u.entries = slices.Delete(u.entries, from, to)
+	}
+	if from < len(u.entries) {
+		u.bytes += u.bytesAt(from)
 	}
 }

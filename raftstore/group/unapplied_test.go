@@ -84,6 +84,21 @@ func TestBoundIncludesTheUnusedPartOfBuffers(t *testing.T) {
 	}
 }
 
+func TestLastEntryOfARequestCountsItsWholeBuffer(t *testing.T) {
+	var u unapplied
+	data, buffer := recycle.Get(1 << 20)
+	u.keep([]*raft.Log{{Index: 1, Data: data[:1<<19]}, {Index: 2, Data: data[1<<19:][:10]}, {Index: 3}}, buffer)
+	for left := 3; left > 0; left-- {
+		if want := buffer.Size() + left*entryBytes; u.bytes != want {
+			t.Errorf("%d entries take %d bytes, want %d", left, u.bytes, want)
+		}
+		u.dropBefore(uint64(5 - left))
+	}
+	if u.bytes != 0 {
+		t.Errorf("%d bytes are left", u.bytes)
+	}
+}
+
 // The entries of one request share a buffer, which is released with the last entry or reader.
 func TestKeptEntriesHoldTheirMemory(t *testing.T) {
 	var u unapplied
@@ -94,8 +109,13 @@ func TestKeptEntriesHoldTheirMemory(t *testing.T) {
 			t.Fatalf("%s: %d references, want %d", when, got, want)
 		}
 	}
-	u.keep([]*raft.Log{largeEntry(1, 1), {Index: 2, Type: raft.LogNoop}, largeEntry(3, 1), largeEntry(4, 1), largeEntry(5, 1)}, buffer)
-	expect("three entries fit", 1+3)
+	u.keep([]*raft.Log{{Index: 1, Term: 1}, {Index: 2, Type: raft.LogNoop}, {Index: 3, Term: 1}, {Index: 4, Term: 1}}, buffer)
+	expect("three entries are kept", 1+3)
+	u.keep([]*raft.Log{largeEntry(5, 1), largeEntry(6, 1), largeEntry(7, 1)}, nil)
+	_, other := recycle.Get(1 << 20)
+	if u.keep([]*raft.Log{{Index: 8, Term: 1}}, other); other.References() != 1 {
+		t.Errorf("an entry that does not fit leaves %d references, want 1", other.References())
+	}
 	var held recycle.Buffers
 	u.get(1, 1, &held)
 	u.get(3, 2, &held)
