@@ -156,7 +156,9 @@ func (p *Pinned) exportSegment(x *exporter, s *segment) error {
 		at = p.last
 	}
 	vfs.BeforeTransfer(o.end.size - at.pos)
-	w := &fileWindow{file: o.file, end: o.end.size, buf: make([]byte, exportWindow)}
+	buf := windows.Get().(*[scanWindow]byte)
+	defer windows.Put(buf)
+	w := &fileWindow{file: o.file, end: o.end.size, buf: buf[:exportWindow]}
 	var h frameHeader
 	for ; at.pos < o.end.size && at.offset < x.To && !x.done; at = at.next(&h) {
 		b, err := w.view(at.pos, frameHeaderSize)

@@ -35,8 +35,8 @@ func newFileWindow(f io.ReaderAt, end int64) *fileWindow {
 	return &fileWindow{file: f, end: end, data: end, buf: make([]byte, min(scanWindow, max(end, frameHeaderSize)))}
 }
 
-// windows keeps buffers for the recovery of further logs: a start with a thousand of them would else leave 256 MB to Go's
-// collector.
+// windows keeps buffers for exports, and for the recovery of further logs: a start with a thousand of them would else leave
+// 256 MB to Go's collector.
 var windows = sync.Pool{New: func() any { return new([scanWindow]byte) }}
 
 // recoveryWindow is newFileWindow with a buffer that the caller gives back when nothing reads through it any more.

@@ -2,9 +2,8 @@ package objectstore
 
 import (
 	"context"
-	"crypto/md5"
-	"encoding/base64"
 	"errors"
+	"hash/crc32"
 	"net/http"
 	"sync/atomic"
 
@@ -13,6 +12,8 @@ import (
 
 // probeBytes is the size of the parts that test a store. SeaweedFS responds to a small damaged part with status 500.
 const probeBytes = 1 << 20
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // checksumChoice selects the checksum of the parts of uploads. MD5 takes more CPU time than the rest of an upload, but
 // some stores refuse a CRC-32C, and others ignore it. The first upload therefore tests the store, with a wrong and a right one.
@@ -41,8 +42,8 @@ func verifiesCRC(ctx context.Context, u multipartUpload, part []byte) bool {
 		return false
 	}
 	defer u.abort(ctx)
-	wrong, right := checksumOf(part[1:], true), checksumOf(part, true)
-	return statusOf(u.send(ctx, part, wrong)) == http.StatusBadRequest && u.send(ctx, part, right) == nil
+	right := crc32.Checksum(part, castagnoli)
+	return statusOf(u.add(ctx, uploadPart{part, ^right})) == http.StatusBadRequest && u.add(ctx, uploadPart{part, right}) == nil
 }
 
 // complete ends an upload. The test does not cover that request, so later uploads use MD5 if the store refuses it,
@@ -59,13 +60,4 @@ func (c *checksumChoice) complete(ctx context.Context, u *multipartUpload) error
 func statusOf(err error) int {
 	response, _ := errors.AsType[minio.ErrorResponse](err)
 	return response.StatusCode
-}
-
-// checksumOf returns a CRC-32C or an MD5 digest in base64.
-func checksumOf(data []byte, crc bool) string {
-	if crc {
-		return minio.ChecksumCRC32C.ChecksumBytes(data).Encoded()
-	}
-	digest := md5.Sum(data)
-	return base64.StdEncoding.EncodeToString(digest[:])
 }

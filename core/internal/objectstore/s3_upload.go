@@ -3,7 +3,11 @@ package objectstore
 import (
 	"bytes"
 	"context"
+	"crypto/md5"
+	"encoding/base64"
+	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"net/http"
 	"sync"
@@ -30,14 +34,14 @@ func (s *S3) Upload(ctx context.Context, name string, data io.Reader) error {
 	if err != nil {
 		return err
 	}
-	if len(part) < partBytes {
-		return s.Put(ctx, name, part)
+	if len(part.data) < partBytes {
+		return s.Put(ctx, name, part.data)
 	}
 	u := multipartUpload{client: s.client, bucket: s.bucket, key: s.key(name), encryption: s.encryption}
-	if err := s.checksums.begin(ctx, &u, part); err != nil {
+	if err := s.checksums.begin(ctx, &u, part.data); err != nil {
 		return err
 	}
-	for err == nil && len(part) > 0 {
+	for err == nil && len(part.data) > 0 {
 		if err = u.add(ctx, part); err == nil {
 			part, err = readPart(data, buffer[:])
 		}
@@ -53,19 +57,26 @@ func (s *S3) Upload(ctx context.Context, name string, data io.Reader) error {
 
 var partBuffers = sync.Pool{New: func() any { return new([partBytes]byte) }}
 
+// uploadPart is the content of one request.
+type uploadPart struct {
+	data []byte
+	crc  uint32 // CRC-32C
+}
+
 // readPart fills less than the buffer only at the end of data. io.ReadFull would report that as io.ErrUnexpectedEOF,
 // which data may also return.
-func readPart(data io.Reader, buffer []byte) ([]byte, error) {
-	var size int
-	for size < len(buffer) {
-		n, err := data.Read(buffer[size:])
-		if size += n; err == io.EOF { // a wrapped EOF is a failure of the source
+func readPart(data io.Reader, buffer []byte) (p uploadPart, _ error) {
+	const cachedBytes = 128 << 10 // the checksum of so many bytes reads them from the processor's cache
+	for size := 0; size < len(buffer); size = len(p.data) {
+		n, err := data.Read(buffer[size:min(size+cachedBytes, len(buffer))])
+		p = uploadPart{buffer[:size+n], crc32.Update(p.crc, castagnoli, buffer[size:size+n])}
+		if err == io.EOF { // a wrapped EOF is a failure of the source
 			break
 		} else if err != nil {
-			return nil, err
+			return uploadPart{}, err
 		}
 	}
-	return buffer[:size], nil
+	return p, nil
 }
 
 // lentBody is a request body whose bytes can be reused after revoke. The transport may still read the body of a failed
@@ -124,14 +135,10 @@ func (u *multipartUpload) begin(ctx context.Context) error {
 }
 
 // add sends the next part. The server checks it against its checksum.
-func (u *multipartUpload) add(ctx context.Context, data []byte) error {
+func (u *multipartUpload) add(ctx context.Context, p uploadPart) error {
 	if len(u.parts) == maxParts {
 		return fmt.Errorf("the object exceeds the limit of %d MiB; split it", maxParts*(partBytes>>20))
 	}
-	return u.send(ctx, data, checksumOf(data, u.crc))
-}
-
-func (u *multipartUpload) send(ctx context.Context, data []byte, checksum string) error {
 	done := minio.CompletePart{PartNumber: len(u.parts) + 1}
 	o := minio.PutObjectPartOptions{
 		DisableContentSha256: true,
@@ -139,14 +146,16 @@ func (u *multipartUpload) send(ctx context.Context, data []byte, checksum string
 		CustomHeader: http.Header{"Content-Type": {"application/octet-stream"}},
 	}
 	if u.crc { // SeaweedFS ignores it in a header
-		o.Trailer, done.ChecksumCRC32C = http.Header{minio.ChecksumCRC32C.KeyCapitalized(): {checksum}}, checksum
+		done.ChecksumCRC32C = base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, p.crc))
+		o.Trailer = http.Header{minio.ChecksumCRC32C.KeyCapitalized(): {done.ChecksumCRC32C}}
 	} else {
-		o.Md5Base64 = checksum
+		digest := md5.Sum(p.data)
+		o.Md5Base64 = base64.StdEncoding.EncodeToString(digest[:])
 	}
 	return u.client.do(func(c *minio.Core) error {
-		body := lend(data)
+		body := lend(p.data)
 		defer body.revoke()
-		part, err := c.PutObjectPart(ctx, u.bucket, u.key, u.id, done.PartNumber, body, int64(len(data)), o)
+		part, err := c.PutObjectPart(ctx, u.bucket, u.key, u.id, done.PartNumber, body, int64(len(p.data)), o)
 		if done.ETag = part.ETag; err == nil {
 			u.parts = append(u.parts, done)
 		}
