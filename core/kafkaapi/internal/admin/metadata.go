@@ -138,8 +138,23 @@ func metadataTopic(r *wire.Request, t broker.TopicLayout, nodes []broker.Node) k
 			ErrorCode: leaderCode(r, p), Partition: int32(i), Leader: p.Leader, LeaderEpoch: p.LeaderEpoch,
 			Replicas: p.Replicas, ISR: p.InSync, OfflineReplicas: offline(p, nodes),
 		}
+		if p.Leader == broker.NoNode && !p.LeaderLacksListener && mayBeKafkaGo(r) {
+			topic.Partitions[i].Leader = standIn(p.Replicas, topic.Partitions[i].OfflineReplicas)
+		}
 	}
 	return topic
+}
+
+// mayBeKafkaGo recognizes the Transport of kafka-go by its latest version of Metadata.
+func mayBeKafkaGo(r *wire.Request) bool { return r.Version == 8 && !r.Session.NamesSoftware() }
+
+// standIn returns a replica of a partition that can elect a leader, or else NoNode. kafka-go fails a write at once if the partition
+// has no leader. It ignores the partition's error code, and retries when the replica refuses the write.
+func standIn(replicas, offline []int32) int32 {
+	if 2*len(offline) >= len(replicas) {
+		return broker.NoNode
+	}
+	return replicas[slices.IndexFunc(replicas, func(id int32) bool { return !slices.Contains(offline, id) })]
 }
 
 // minListenerNotFound is the first version of Metadata with the error LISTENER_NOT_FOUND.

@@ -59,6 +59,27 @@ func TestEveryBrokerKnowsTheLeaderAcrossAFailover(t *testing.T) {
 	}
 }
 
+func TestKafkaGoGetsAReplicaDuringAnElection(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
+	_, err := c.Nodes[0].CreateTopic(c.Admin(), api.TopicSpec{Name: "orders", Replication: 3})
+	kafkatest.Must(t, err)
+	awaitLeader := func(conn *kafkatest.Conn, other int32) (leader int32) {
+		replicatest.Await(t, "the partition has a leader", func() bool {
+			q := &kmsg.MetadataRequest{Version: 8, Topics: []kmsg.MetadataRequestTopic{{Topic: new("orders")}}}
+			p := kafkatest.Ask[*kmsg.MetadataResponse](conn, q).Topics[0].Partitions[0]
+			if leader = p.Leader; len(p.OfflineReplicas) < 2 && (leader < 0 || slices.Contains(p.OfflineReplicas, leader)) {
+				t.Fatalf("no reachable replica is named: %+v", p)
+			}
+			return p.ErrorCode == 0 && leader != other
+		})
+		return leader
+	}
+	first := awaitLeader(c.Nodes[0].Dial(), -1)
+	c.Nodes[first-1].Stop()
+	awaitLeader(c.Nodes[first%3].Dial(), first)
+}
+
 func TestABrokerWithoutAListenerIsNotAdvertised(t *testing.T) {
 	t.Parallel()
 	started := 0
