@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -71,6 +72,50 @@ func TestADoubtfulRenameFailsUntilItIsExplained(t *testing.T) {
 	register(signup + order)
 	awaitEnd(t, c, "out", 0, 1)
 	wantText(t, cliOutput(t, b, "consume", "out"), `{"sku":"A-17"}`)
+}
+
+// The stages see only the value that overrides the address, and find nothing to change.
+func TestConcealingStagesRemoveOverriddenProtobufValues(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{})
+	c := b.Client(t)
+	id := typedTopic(t, b, "raw", sr.Schema{
+		Type: sr.TypeProtobuf, Schema: `syntax="proto3"; message User{oneof c{string mail=1; int32 pin=2;} string card=3; int32 n=4;}`,
+	})
+	framed := func(payload string) string { return string([]byte{0, 0, 0, 0, byte(id), 0}) + payload }
+	const pin, masked, unordered = "\x10\x05", "\x1a\x0a[redacted]", "\x20\x01\x10\x05"
+	input := []string{framed("\x0a\x07a@x.org" + pin), framed("\x1a\x07a@x.org" + masked), framed(unordered)}
+	cleaned := []string{framed(pin), framed(masked), framed(unordered)}
+	produce(t, c, "raw", 0, input...)
+	for _, plugin := range []string{"redact", "pii", "compute", "filter"} {
+		cliOutput(t, b, "module", "push", "--builtin", plugin)
+	}
+	const filter = `filter,decode=true,config={"keep":"value.n >= 0"}`
+	for name, test := range map[string]struct{ stages, want []string }{
+		"redact":  {[]string{maskMail}, cleaned},
+		"same":    {[]string{strings.Replace(maskMail, "mail", "card", 1)}, []string{framed(masked + pin), framed(masked), framed(masked + "\x20\x01" + pin)}},
+		"chain":   {[]string{filter, maskMail, filter}, cleaned},
+		"pii":     {[]string{"pii,decode=true"}, cleaned},
+		"compute": {[]string{`compute,decode=true,config={"remove":["mail"]}`}, cleaned},
+		"filter":  {[]string{filter}, input},
+	} {
+		var stages []string
+		for _, stage := range test.stages {
+			stages = append(stages, "--stage", stage)
+		}
+		topic(t, c, name+"-in", 1)
+		topic(t, c, name+"-out", 1)
+		cliOutput(t, b, append([]string{"pipeline", "set", name + "-in"}, stages...)...)
+		cliOutput(t, b, append([]string{"view", "create", name + "-view", "--topic", "raw"}, stages...)...)
+		cliOutput(t, b, append([]string{"derive", "create", name, "--topic", "raw", "--output", name + "-out"}, stages...)...)
+		produce(t, c, name+"-in", 0, input...)
+		awaitEnd(t, c, name+"-out", 0, int64(len(input)))
+		for _, suffix := range []string{"-in", "-view", "-out"} {
+			if got := values(rows(t, c, name+suffix, 0)); !slices.Equal(got, test.want) {
+				t.Errorf("%s%s has %q, want %q", name, suffix, got, test.want)
+			}
+		}
+	}
 }
 
 func TestPIIMasksBytesFields(t *testing.T) {

@@ -48,6 +48,13 @@ type indexingCodec interface {
 // keeps, and those of timers, for which original is nil.
 type convertingCodec interface{ Converts() }
 
+// rewritingCodec is a Codec for values that can have content which their decoded form omits.
+type rewritingCodec interface {
+	// Rewrites reports whether a value that has been decoded must be encoded although the module has not changed it. That is never
+	// so for a value with an index.
+	Rewrites(value []byte) bool
+}
+
 // passingCodec is a Codec that leaves some values as they are. They are then not copied.
 type passingCodec interface {
 	// PassesInput reports whether Decode would append the value itself.
@@ -70,15 +77,17 @@ type decoding struct {
 	keyed   []bool          // for each record, whether its key is decoded; empty unless the codec converts keys
 	values  []byte
 
-	indexer  indexingCodec // nil unless codec is one, and the stage is stateless
-	passer   passingCodec  // nil unless codec is one
-	converts bool          // codec is a convertingCodec
-	actions  []abi.Action  // see convertKept
+	indexer  indexingCodec  // nil unless codec is one, and the stage is stateless
+	passer   passingCodec   // nil unless codec is one
+	rewriter rewritingCodec // nil unless codec is one
+	converts bool           // codec is a convertingCodec
+	actions  []abi.Action   // see convertKept
 }
 
 func (d *decoding) open(codec Codec, stateful bool) {
 	_, d.converts = codec.(convertingCodec)
 	d.passer, _ = codec.(passingCodec)
+	d.rewriter, _ = codec.(rewritingCodec)
 	if !stateful {
 		d.indexer, _ = codec.(indexingCodec)
 	}
@@ -97,7 +106,7 @@ func (d *decoding) close() {
 	d.codec.Close()
 	clear(d.records[:cap(d.records)])
 	clear(d.actions[:cap(d.actions)])
-	if d.codec, d.indexer, d.passer, d.converts = nil, nil, nil, false; cap(d.values) > 4*maxCallBytes {
+	if d.codec, d.indexer, d.passer, d.rewriter, d.converts = nil, nil, nil, nil, false; cap(d.values) > 4*maxCallBytes {
 		d.values = nil
 	}
 }
@@ -216,12 +225,27 @@ func (r *run) input(a, b int) []record.Record {
 	return r.from.records[a:b]
 }
 
-// convertKept returns the actions on record i of a converting stage. Keeping a value means emitting its decoded form,
+// rewrites reports whether one of the records [a, b) of r.from is encoded even if the module keeps it.
+func (r *run) rewrites(a, b int) bool {
+	d := &r.out.decoding
+	if d.converts || d.rewriter == nil || r.current.plainOutputs {
+		return d.converts
+	}
+	for i := a; i < b; i++ {
+		value := r.from.records[i].Value
+		if value != nil && (d.indexer == nil || r.out.parses.indexOf(i, value) == nil) && d.rewriter.Rewrites(value) {
+			return true
+		}
+	}
+	return false
+}
+
+// convertKept returns the actions on record i. If the stage rewrites the record, keeping it means emitting its decoded form,
 // which comes first because it takes the input's offset.
 func (r *run) convertKept(i int, group []abi.Action) []abi.Action {
 	d := &r.out.decoding
 	at := slices.IndexFunc(group, func(a abi.Action) bool { return a.Kind == abi.Keep })
-	if at < 0 || r.from.records[i].Value == nil {
+	if at < 0 || r.from.records[i].Value == nil || !r.rewrites(i, i+1) {
 		return group
 	}
 	emit := abi.Action{Kind: abi.Emit, Partition: abi.ByKey, Record: r.out.arena.Record(&d.records[i-d.first])}
@@ -275,7 +299,7 @@ func (r *run) encode(i int, made *record.Record, routed bool) error {
 	original, plain := r.from.records[i].Value, r.current.plainOutputs
 	// A stage with plain outputs routes an input that it cannot process, which does not have the format of its results.
 	keepsBytes := plain && routed || !plain && !d.converts
-	if keepsBytes && original != nil && bytes.Equal(made.Value, d.records[i-d.first].Value) {
+	if keepsBytes && original != nil && bytes.Equal(made.Value, d.records[i-d.first].Value) && (plain || !r.rewrites(i, i+1)) {
 		made.Value = original
 		return nil
 	}

@@ -298,7 +298,7 @@ func (r *run) noteDropped(a, b int) {
 
 // keep passes records [a, b) of r.from on as they are.
 func (r *run) keep(a, b int) {
-	if r.from.sources != nil || !r.last || r.in.Leave != nil && !r.in.MayStay || r.out.decoding.converts || r.showsKeys() {
+	if r.from.sources != nil || !r.last || r.in.Leave != nil && !r.in.MayStay || r.showsKeys() || r.rewrites(a, b) {
 		for i := a; i < b; i++ {
 			r.record(i, kept)
 		}
@@ -349,7 +349,7 @@ func (r *run) record(i int, group []abi.Action) {
 		r.reject(i, group[0].Code, r.current.pool.MaskSecrets(group[0].Message))
 		return
 	}
-	if r.out.decoding.converts {
+	if r.out.decoding.codec != nil {
 		group = r.convertKept(i, group)
 	}
 	own, why := r.check(i, group)

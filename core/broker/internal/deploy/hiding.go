@@ -16,9 +16,7 @@ import (
 
 // The built-in plugins, by their effect on what a reader sees.
 var (
-	redactors = []string{"redact", "pii"}
-	// concealers may hide any field. "" stands for every module that is not built in.
-	concealers = []string{"", "project", "compute"}
+	redactors, concealers = builtin.Redactors, builtin.Concealers
 	// pureFilters change no record that they pass.
 	pureFilters = []string{"filter", "sample"}
 	filters     = []string{"filter", "cel", "validate", "sample", "lookup"}

@@ -23,6 +23,14 @@ type Plugin struct {
 	SetsTimestamps bool
 }
 
+// Redactors are the plugins that hide known fields. Concealers may hide any field; "" stands for every module that is not built in.
+var Redactors, Concealers = []string{"redact", "pii"}, []string{"", "project", "compute"}
+
+// MayConceal reports whether a plugin, or any other module if name is "", can be used to hide a part of a value.
+func MayConceal(name string) bool {
+	return slices.Contains(Redactors, name) || slices.Contains(Concealers, name)
+}
+
 // Describe returns the description of a built-in plugin, or what is assumed about any other module if name is "". It
 // applies to every release of the plugin. It skips invalid settings, which the plugin refuses.
 func Describe(name string, config []byte) Plugin {
@@ -38,7 +46,7 @@ func Describe(name string, config []byte) Plugin {
 		return p
 	}
 	fields, use := Fields(name, config), schema.Read
-	if name == "redact" || name == "pii" {
+	if slices.Contains(Redactors, name) {
 		use = schema.Hidden
 	}
 	for _, f := range fields {

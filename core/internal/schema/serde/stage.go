@@ -23,6 +23,9 @@ type Stage struct {
 	Copies schema.Mapping
 	// Encoder is the stage, this one or a later one, that next encodes the JSON with a schema.
 	Encoder Encoder
+	// Conceals is set if the module may hide data. A value that it keeps then loses its overridden Protobuf fields, which the
+	// module cannot see.
+	Conceals bool
 	// Rows is set if the values are the rows of a table, which are only decoded.
 	Rows bool
 	// Stores is set if the module keeps the JSON for later outputs, whose conversion then has no original to check.
@@ -250,6 +253,14 @@ func (c *stageCodec) encodeValue(made, original []byte, known schema.Index) (val
 		return dst, err
 	})
 	return value, index, mismatch(id, err)
+}
+
+func (c *stageCodec) Rewrites(value []byte) bool {
+	if !c.Conceals {
+		return false
+	}
+	compiled, _, err := c.schemaOf(value, "")
+	return err != nil || compiled.MayOverride(value) // Encode reports the error
 }
 
 func (c *stageCodec) NeedsKeys() bool { return c.KeyHash || c.ComparesKeys }
