@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"time"
 )
 
@@ -209,6 +210,11 @@ func (t *Task) clear(ctx context.Context, cluster Cluster) error {
 	})
 }
 
+// blockBuffer has room for the entry that completes a block, unless that is unusually large.
+type blockBuffer [BlockBytes * 3 / 2]byte
+
+var blockBuffers = sync.Pool{New: func() any { return new(blockBuffer) }}
+
 func (t *Task) upload(ctx context.Context, cluster Cluster) (more bool, _ error) {
 	s := t.replica.State()
 	if s.UploadEnd <= s.uploadStart() {
@@ -221,12 +227,15 @@ func (t *Task) upload(ctx context.Context, cluster Cluster) (more bool, _ error)
 		if s.UploadEnd <= s.uploadStart() {
 			return Change{}, false, nil
 		}
-		in := Entries{Data: make([]byte, 0, min(s.LagBytes, BlockBytes*3/2))} // growing it would copy the first block several times
+		buffer := blockBuffers.Get().(*blockBuffer)
+		in := Entries{Data: buffer[:0]}
 		c, err := w.Append(ctx, func(_ context.Context, offset int64) (_ Entries, err error) {
 			in, err = t.replica.Export(in.Data[:0], offset, s.UploadEnd)
 			return in, err
 		}, s.uploadStart(), s.UploadEnd)
-		if err != nil && t.replica.State().LogStart > s.uploadStart() { // retention or a purge has overtaken the upload
+		if err == nil { // an abandoned upload may still use the buffer
+			blockBuffers.Put(buffer)
+		} else if t.replica.State().LogStart > s.uploadStart() { // retention or a purge has overtaken the upload
 			return Change{}, false, nil
 		}
 		return c, true, err
