@@ -79,15 +79,17 @@ type decoding struct {
 
 	indexer  indexingCodec  // nil unless codec is one, and the stage is stateless
 	passer   passingCodec   // nil unless codec is one
-	rewriter rewritingCodec // nil unless codec is one
+	rewriter rewritingCodec // nil unless codec is one, and the outputs are encoded
 	converts bool           // codec is a convertingCodec
 	actions  []abi.Action   // see convertKept
 }
 
-func (d *decoding) open(codec Codec, stateful bool) {
+func (d *decoding) open(codec Codec, stateful, plainOutputs bool) {
 	_, d.converts = codec.(convertingCodec)
 	d.passer, _ = codec.(passingCodec)
-	d.rewriter, _ = codec.(rewritingCodec)
+	if !plainOutputs {
+		d.rewriter, _ = codec.(rewritingCodec)
+	}
 	if !stateful {
 		d.indexer, _ = codec.(indexingCodec)
 	}
@@ -225,15 +227,14 @@ func (r *run) input(a, b int) []record.Record {
 	return r.from.records[a:b]
 }
 
-// rewrites reports whether one of the records [a, b) of r.from is encoded even if the module keeps it.
-func (r *run) rewrites(a, b int) bool {
-	d := &r.out.decoding
-	if d.converts || d.rewriter == nil || r.current.plainOutputs {
+// rewrites reports whether one of the records [a, b) of the stage is encoded even if the module keeps it.
+func (d *decoding) rewrites(known *parses, from *set, a, b int) bool {
+	if d.converts || d.rewriter == nil {
 		return d.converts
 	}
 	for i := a; i < b; i++ {
-		value := r.from.records[i].Value
-		if value != nil && (d.indexer == nil || r.out.parses.indexOf(i, value) == nil) && d.rewriter.Rewrites(value) {
+		value := from.records[i].Value
+		if value != nil && (d.indexer == nil || known.indexOf(i, value) == nil) && d.rewriter.Rewrites(value) {
 			return true
 		}
 	}
@@ -245,7 +246,7 @@ func (r *run) rewrites(a, b int) bool {
 func (r *run) convertKept(i int, group []abi.Action) []abi.Action {
 	d := &r.out.decoding
 	at := slices.IndexFunc(group, func(a abi.Action) bool { return a.Kind == abi.Keep })
-	if at < 0 || r.from.records[i].Value == nil || !r.rewrites(i, i+1) {
+	if at < 0 || r.from.records[i].Value == nil || !d.rewrites(&r.out.parses, &r.from, i, i+1) {
 		return group
 	}
 	emit := abi.Action{Kind: abi.Emit, Partition: abi.ByKey, Record: r.out.arena.Record(&d.records[i-d.first])}
@@ -299,7 +300,8 @@ func (r *run) encode(i int, made *record.Record, routed bool) error {
 	original, plain := r.from.records[i].Value, r.current.plainOutputs
 	// A stage with plain outputs routes an input that it cannot process, which does not have the format of its results.
 	keepsBytes := plain && routed || !plain && !d.converts
-	if keepsBytes && original != nil && bytes.Equal(made.Value, d.records[i-d.first].Value) && (plain || !r.rewrites(i, i+1)) {
+	if keepsBytes && original != nil && bytes.Equal(made.Value, d.records[i-d.first].Value) &&
+		(plain || !d.rewrites(&r.out.parses, &r.from, i, i+1)) {
 		made.Value = original
 		return nil
 	}
