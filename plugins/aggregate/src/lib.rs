@@ -69,7 +69,7 @@ enum Outcome {
 enum Active {
     Fixed,
     Sessions(Sessions),
-    Sliding(Sliding),
+    Sliding(Box<Sliding>),
     Ranking(Ranking),
 }
 
@@ -106,7 +106,7 @@ impl Transform for Aggregate {
             }
             Windows::Sliding(size) => {
                 let series = Series::new(Mode::Sliding, &by, size, 0);
-                (Active::Sliding(Sliding::new(series, grace, &layout)), Some(series), None)
+                (Active::Sliding(Box::new(Sliding::new(series, grace, &layout))), Some(series), None)
             }
         };
         let is_windowed = !matches!(windows, Windows::Endless);
