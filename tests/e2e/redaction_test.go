@@ -87,9 +87,10 @@ func TestConcealingStagesRemoveOverriddenProtobufValues(t *testing.T) {
 	input := []string{framed("\x0a\x07a@x.org" + pin), framed("\x1a\x07a@x.org" + masked), framed(unordered)}
 	cleaned := []string{framed(pin), framed(masked), framed(unordered)}
 	produce(t, c, "raw", 0, input...)
-	for _, plugin := range []string{"redact", "pii", "compute", "filter"} {
+	for _, plugin := range []string{"redact", "pii", "compute", "project", "filter"} {
 		cliOutput(t, b, "module", "push", "--builtin", plugin)
 	}
+	cliOutput(t, b, "module", "push", "own", inputFile(t, string(wasmtest.Identity())))
 	const filter = `filter,decode=true,config={"keep":"value.n >= 0"}`
 	for name, test := range map[string]struct{ stages, want []string }{
 		"redact":  {[]string{maskMail}, cleaned},
@@ -97,6 +98,8 @@ func TestConcealingStagesRemoveOverriddenProtobufValues(t *testing.T) {
 		"chain":   {[]string{filter, maskMail, filter}, cleaned},
 		"pii":     {[]string{"pii,decode=true"}, cleaned},
 		"compute": {[]string{`compute,decode=true,config={"remove":["mail"]}`}, cleaned},
+		"project": {[]string{`project,decode=true,config={"fields":{"pin":"pin","card":"card","n":"n"}}`}, cleaned},
+		"own":     {[]string{"own,decode=true"}, cleaned},
 		"filter":  {[]string{filter}, input},
 	} {
 		var stages []string
@@ -114,6 +117,41 @@ func TestConcealingStagesRemoveOverriddenProtobufValues(t *testing.T) {
 			if got := values(rows(t, c, name+suffix, 0)); !slices.Equal(got, test.want) {
 				t.Errorf("%s%s has %q, want %q", name, suffix, got, test.want)
 			}
+		}
+	}
+}
+
+// keepsAndRoutes is a stateful module with plain outputs. It keeps each record, and also routes it to a topic.
+func keepsAndRoutes(topic string) []byte {
+	const keep, route, topicAt, answerAt = 1, 2, 256, 512
+	routed := wasmtest.Action(route, 0, 0)
+	binary.LittleEndian.PutUint32(routed[8:], topicAt)
+	binary.LittleEndian.PutUint32(routed[12:], uint32(len(topic)))
+	answer := wasmtest.Answer(wasmtest.Action(keep, 0, 0), routed)
+	m := wasmtest.New().Data(topicAt, topic).Data(answerAt, string(answer))
+	m.Import(abi.ImportModule, abi.ImportStateDelete, wasmtest.I32+wasmtest.I32, "")
+	m.Func("wasmill_alloc", wasmtest.I32, wasmtest.I32, 0, func(c *wasmtest.Code) { c.I32(2048) })
+	m.Func("wasmill_process_v1", wasmtest.I32+wasmtest.I32, wasmtest.I64, 0, func(c *wasmtest.Code) { c.I64(answerAt<<32 | int64(len(answer))) })
+	m.Func(abi.ExportPlainOutputs, "", "", 0, func(*wasmtest.Code) {})
+	return m.Bytes()
+}
+
+func TestModuleWithPlainOutputsRemovesOverriddenProtobufValues(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{})
+	c := b.Client(t)
+	id := typedTopic(t, b, "raw", sr.Schema{Type: sr.TypeProtobuf, Schema: `syntax="proto3"; message User{string mail=1; int32 n=2;}`})
+	framed := func(payload string) string { return string([]byte{0, 0, 0, 0, byte(id), 0}) + payload }
+	const mail, unordered = "\x0a\x04none", "\x10\x01\x0a\x04none"
+	produce(t, c, "raw", 0, framed("\x0a\x07a@x.org"+mail), framed(unordered))
+	topic(t, c, "kept", 1)
+	topic(t, c, "routed", 1)
+	cliOutput(t, b, "module", "push", "own", inputFile(t, string(keepsAndRoutes("routed"))))
+	cliOutput(t, b, "derive", "create", "own", "--topic", "raw", "--output", "kept", "--stage", "own,decode=true,capabilities=state,routes=routed")
+	for _, name := range []string{"kept", "routed"} {
+		awaitEnd(t, c, name, 0, 2)
+		if got, want := values(rows(t, c, name, 0)), []string{framed(mail), framed(unordered)}; !slices.Equal(got, want) {
+			t.Errorf("%s has %q, want %q", name, got, want)
 		}
 	}
 }

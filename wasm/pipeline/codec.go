@@ -53,6 +53,8 @@ type rewritingCodec interface {
 	// Rewrites reports whether a value that has been decoded must be encoded although the module has not changed it. That is never
 	// so for a value with an index.
 	Rewrites(value []byte) bool
+	// Rewrite returns the value without that content, in the same format. The result is valid until the next call.
+	Rewrite(value []byte) ([]byte, error)
 }
 
 // passingCodec is a Codec that leaves some values as they are. They are then not copied.
@@ -79,17 +81,16 @@ type decoding struct {
 
 	indexer  indexingCodec  // nil unless codec is one, and the stage is stateless
 	passer   passingCodec   // nil unless codec is one
-	rewriter rewritingCodec // nil unless codec is one, and the outputs are encoded
+	rewriter rewritingCodec // nil unless codec is one
 	converts bool           // codec is a convertingCodec
 	actions  []abi.Action   // see convertKept
+	kept     *record.Record // the last record that convertKept emitted to have it rewritten
 }
 
-func (d *decoding) open(codec Codec, stateful, plainOutputs bool) {
+func (d *decoding) open(codec Codec, stateful bool) {
 	_, d.converts = codec.(convertingCodec)
 	d.passer, _ = codec.(passingCodec)
-	if !plainOutputs {
-		d.rewriter, _ = codec.(rewritingCodec)
-	}
+	d.rewriter, _ = codec.(rewritingCodec)
 	if !stateful {
 		d.indexer, _ = codec.(indexingCodec)
 	}
@@ -108,7 +109,7 @@ func (d *decoding) close() {
 	d.codec.Close()
 	clear(d.records[:cap(d.records)])
 	clear(d.actions[:cap(d.actions)])
-	if d.codec, d.indexer, d.passer, d.rewriter, d.converts = nil, nil, nil, nil, false; cap(d.values) > 4*maxCallBytes {
+	if d.codec, d.indexer, d.passer, d.rewriter, d.converts, d.kept = nil, nil, nil, nil, false, nil; cap(d.values) > 4*maxCallBytes {
 		d.values = nil
 	}
 }
@@ -227,12 +228,9 @@ func (r *run) input(a, b int) []record.Record {
 	return r.from.records[a:b]
 }
 
-// rewrites reports whether one of the records [a, b) of the stage is encoded even if the module keeps it.
+// rewrites reports whether one of the records [a, b) of the stage has a value that must not leave it with the same bytes.
 func (d *decoding) rewrites(known *parses, from *set, a, b int) bool {
-	if d.converts || d.rewriter == nil {
-		return d.converts
-	}
-	for i := a; i < b; i++ {
+	for i := a; i < b && d.rewriter != nil; i++ {
 		value := from.records[i].Value
 		if value != nil && (d.indexer == nil || known.indexOf(i, value) == nil) && d.rewriter.Rewrites(value) {
 			return true
@@ -241,15 +239,18 @@ func (d *decoding) rewrites(known *parses, from *set, a, b int) bool {
 	return false
 }
 
-// convertKept returns the actions on record i. If the stage rewrites the record, keeping it means emitting its decoded form,
-// which comes first because it takes the input's offset.
+// convertKept returns the actions on record i. If the stage converts or rewrites the record, keeping it means emitting its
+// decoded form, which comes first because it takes the input's offset.
 func (r *run) convertKept(i int, group []abi.Action) []abi.Action {
 	d := &r.out.decoding
 	at := slices.IndexFunc(group, func(a abi.Action) bool { return a.Kind == abi.Keep })
-	if at < 0 || r.from.records[i].Value == nil || !d.rewrites(&r.out.parses, &r.from, i, i+1) {
+	if at < 0 || r.from.records[i].Value == nil || !d.converts && !d.rewrites(&r.out.parses, &r.from, i, i+1) {
 		return group
 	}
 	emit := abi.Action{Kind: abi.Emit, Partition: abi.ByKey, Record: r.out.arena.Record(&d.records[i-d.first])}
+	if !d.converts {
+		d.kept = emit.Record
+	}
 	d.actions = append(append(append(d.actions[:0], emit), group[:at]...), group[at+1:]...)
 	return d.actions
 }
@@ -300,10 +301,16 @@ func (r *run) encode(i int, made *record.Record, routed bool) error {
 	original, plain := r.from.records[i].Value, r.current.plainOutputs
 	// A stage with plain outputs routes an input that it cannot process, which does not have the format of its results.
 	keepsBytes := plain && routed || !plain && !d.converts
-	if keepsBytes && original != nil && bytes.Equal(made.Value, d.records[i-d.first].Value) &&
-		(plain || !d.rewrites(&r.out.parses, &r.from, i, i+1)) {
-		made.Value = original
-		return nil
+	if made == d.kept || keepsBytes && original != nil && bytes.Equal(made.Value, d.records[i-d.first].Value) {
+		if made.Value = original; made != d.kept && !d.rewrites(&r.out.parses, &r.from, i, i+1) {
+			return nil
+		}
+		value, err := d.rewriter.Rewrite(original)
+		if d.kept = nil; err != nil {
+			return r.noteAbort(fmt.Errorf("output: %w", err))
+		}
+		made.Value, err = r.keepEncoded(value)
+		return err
 	}
 	if plain || r.call.Timer { // the value is unrelated to the schema of an input
 		if original = nil; !d.converts {

@@ -133,7 +133,7 @@ func (r *run) stage(s *stage) error {
 func (r *run) calls() error {
 	if r.current.newCodec != nil {
 		if codec := r.current.newCodec(r.ctx); codec != nil {
-			r.out.decoding.open(codec, r.current.stateful, r.current.plainOutputs)
+			r.out.decoding.open(codec, r.current.stateful)
 			defer r.out.decoding.close()
 		}
 	}
@@ -299,7 +299,7 @@ func (r *run) noteDropped(a, b int) {
 // keep passes records [a, b) of r.from on as they are.
 func (r *run) keep(a, b int) {
 	if r.from.sources != nil || !r.last || r.in.Leave != nil && !r.in.MayStay || r.showsKeys() ||
-		r.out.decoding.rewrites(&r.out.parses, &r.from, a, b) {
+		r.out.decoding.converts || r.out.decoding.rewrites(&r.out.parses, &r.from, a, b) {
 		for i := a; i < b; i++ {
 			r.record(i, kept)
 		}

@@ -30,7 +30,7 @@ type protoSlot struct {
 func (f *protoFormat) mayOverride(message protoreflect.MessageDescriptor, b []byte, depth int) bool {
 	taken := map[protoSlot]bool{}
 	for len(b) > 0 && depth <= maxProtoDepth {
-		number, content, n := nextField(b)
+		number, _, content, n := nextField(b)
 		if n < 0 {
 			break
 		}
@@ -67,11 +67,11 @@ func slotOf(fd protoreflect.FieldDescriptor, content []byte) protoSlot {
 // comparableKey returns the same text for all encodings of the key in a map entry.
 func comparableKey(kind protoreflect.Kind, entry []byte) (key string) {
 	for len(entry) > 0 {
-		number, content, n := nextField(entry)
+		number, wire, content, n := nextField(entry)
 		if n < 0 {
 			break
 		}
-		if entry = entry[n:]; number != 1 {
+		if entry = entry[n:]; number != 1 || wire != wireType(kind) { // a key of another type is an unknown field
 			continue
 		}
 		switch value, _ := protowire.ConsumeVarint(content); kind {
@@ -89,12 +89,12 @@ func comparableKey(kind protoreflect.Kind, entry []byte) (key string) {
 }
 
 // nextField returns the first field, without its tag and delimiters. The size is negative if the field is invalid.
-func nextField(b []byte) (number protowire.Number, content []byte, size int) {
-	number, kind, size := protowire.ConsumeField(b)
+func nextField(b []byte) (number protowire.Number, wire protowire.Type, content []byte, size int) {
+	number, wire, size = protowire.ConsumeField(b)
 	if size < 0 {
-		return 0, nil, size
+		return 0, 0, nil, size
 	}
-	switch _, _, tag := protowire.ConsumeTag(b); kind {
+	switch _, _, tag := protowire.ConsumeTag(b); wire {
 	case protowire.BytesType:
 		content, _ = protowire.ConsumeBytes(b[tag:])
 	case protowire.StartGroupType:
@@ -102,5 +102,5 @@ func nextField(b []byte) (number protowire.Number, content []byte, size int) {
 	default:
 		content = b[tag:size]
 	}
-	return number, content, size
+	return number, wire, content, size
 }

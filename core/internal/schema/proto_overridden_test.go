@@ -26,6 +26,8 @@ func TestOverriddenFieldsAreFound(t *testing.T) {
 		"\x32\x06\x12\x01a\x12\x01b":                                true, // two values in an entry
 		"\x3a\x05\x08\x01\x12\x01a\x3a\x06\x08\x81\x80\x80\x80\x10": true, // equal in 32 bits
 		"\x42\x05\x08\x01\x12\x01a\x42\x02\x08\x02":                 true, // both are true
+		"\x32\x05\x08\x01\x12\x01a\x32\x00":                         true, // a key of the wrong type is missing
+		"\x3a\x06\x0a\x01k\x12\x01a\x3a\x00":                        true,
 
 		"\x18\x05\x0a\x01a":                  false, // only out of order
 		"\x52\x01a\x0a\x01a\x52\x01a":        false,

@@ -117,15 +117,13 @@ func hasUnknown(m protoreflect.Message) bool {
 // countFields counts the fields of an encoded message and its submessages, up to the first error.
 func (f *protoFormat) countFields(message protoreflect.MessageDescriptor, b []byte, depth int) (count int) {
 	for ; len(b) > 0 && depth <= maxProtoDepth; count++ {
-		number, kind, n := protowire.ConsumeField(b)
+		number, kind, content, n := nextField(b)
 		if n < 0 {
 			break
 		}
 		if fd := f.extensions.fieldByNumber(message, number); kind == protowire.StartGroupType {
 			count += n
 		} else if fd != nil && fd.Message() != nil && kind == protowire.BytesType {
-			_, _, tag := protowire.ConsumeTag(b)
-			content, _ := protowire.ConsumeBytes(b[tag:])
 			count += f.countFields(fd.Message(), content, depth+1)
 		}
 		b = b[n:]

@@ -260,7 +260,15 @@ func (c *stageCodec) Rewrites(value []byte) bool {
 		return false
 	}
 	compiled, _, err := c.schemaOf(value, "")
-	return err != nil || compiled.MayOverride(value) // Encode reports the error
+	return err != nil || compiled.MayOverride(value) // Rewrite reports the error
+}
+
+func (c *stageCodec) Rewrite(value []byte) ([]byte, error) {
+	text, err := c.Session.Decode(nil, value)
+	if err != nil {
+		return nil, err
+	}
+	return c.Session.Encode(text, value)
 }
 
 func (c *stageCodec) NeedsKeys() bool { return c.KeyHash || c.ComparesKeys }
