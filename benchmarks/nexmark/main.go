@@ -26,7 +26,7 @@ type benchmark struct {
 	side, binary, tools, profiles string
 	events, warm, partitions      int
 	checkpoint, timeout           time.Duration
-	compare                       bool
+	compare, fill                 bool
 	load                          workload // the warm-up and the measured events
 }
 
@@ -41,6 +41,7 @@ func main() {
 	flag.DurationVar(&b.checkpoint, "checkpoint", 10*time.Second, "Flink's checkpoint interval")
 	flag.DurationVar(&b.timeout, "timeout", 20*time.Minute, "limit for one query on one side")
 	flag.BoolVar(&b.compare, "compare", false, "compare all rows with DuckDB's, not only their number")
+	flag.BoolVar(&b.fill, "fill-cache", true, "fill the page cache before each measurement, as on a long-running machine")
 	flag.StringVar(&b.profiles, "profiles", "", "directory for CPU profiles of Wasmill, in a subdirectory per query")
 	flag.StringVar(&b.binary, "binary", "", "the wasmill program; built from this tree by default")
 	flag.StringVar(&b.tools, "tools", ".tools", "directory for Kafka and Flink; install.sh must have filled its nexmark")
@@ -158,6 +159,11 @@ func (b *benchmark) measureAll(ctx context.Context, flink *flinkSide) error {
 
 // inDirectory gives a measurement its time limit and a directory for its data.
 func (b *benchmark) inDirectory(ctx context.Context, query string, run func(context.Context, string, string) (sample, error)) (sample, error) {
+	if b.fill { // removing the data of the last measurement has freed memory
+		if err := measure.FillPageCache(ctx, b.tools); err != nil {
+			return sample{}, err
+		}
+	}
 	dir, err := os.MkdirTemp(b.load.dir, query+"-")
 	if err != nil {
 		return sample{}, err

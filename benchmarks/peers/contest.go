@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/wasmill/wasmill/benchmarks/measure"
 )
 
 // contest measures workloads on the peers.
@@ -22,7 +24,7 @@ func (c *contest) fillCache(ctx context.Context) error {
 	if !c.fill {
 		return nil
 	}
-	return fillPageCache(ctx, c.tools)
+	return measure.FillPageCache(ctx, c.tools)
 }
 
 // prime warms up Kafka's request path with many small requests. A JVM compiles code only after thousands of calls,

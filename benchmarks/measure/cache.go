@@ -1,4 +1,4 @@
-package main
+package measure
 
 import (
 	"context"
@@ -10,11 +10,11 @@ import (
 	"strings"
 )
 
-// fillPageCache reads a file without content until little memory is free, as on a machine that has run for a while.
+// FillPageCache reads a file without content until little memory is free, as on a machine that has run for a while.
 // Free memory of a virtual machine may be its host's for the time being, and is slow when it is touched first: a
 // broker that writes 1 GB/s would be measured at half of that, now and then. What was read gives way to what the
 // peers write. The file takes no room on the disk; it stays for the next run, which finds it in memory.
-func fillPageCache(ctx context.Context, tools string) error {
+func FillPageCache(ctx context.Context, tools string) error {
 	const leave = 1 << 30
 	if memory("MemFree") <= leave {
 		return nil
