@@ -8,9 +8,11 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"golang.org/x/time/rate"
 )
 
 // raftLogger is an hclog.Logger that writes to a slog.Logger. Raft's Info becomes Debug: raft logs every
@@ -78,8 +80,18 @@ func isRoutine(msg string, args []any) bool {
 	})
 }
 
+// fullDiskLines limits the messages about a full disk. All groups share the disk, and each logs every append that fails.
+var fullDiskLines = rate.NewLimiter(rate.Every(10*time.Second), 1)
+
+func repeatsFullDisk(args []any) bool {
+	return slices.ContainsFunc(args, func(arg any) bool {
+		err, _ := arg.(error)
+		return isFull(err)
+	}) && !fullDiskLines.Allow()
+}
+
 func (l *raftLogger) Log(level hclog.Level, msg string, args ...any) {
-	if isRoutine(msg, args) {
+	if isRoutine(msg, args) || level >= hclog.Warn && repeatsFullDisk(args) {
 		level = min(level, hclog.Debug)
 	}
 	if !l.enabled(level) {

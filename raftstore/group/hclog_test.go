@@ -3,13 +3,16 @@ package group
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"golang.org/x/time/rate"
 
 	"github.com/wasmill/wasmill/raftstore/peer"
 )
@@ -62,6 +65,20 @@ level=DEBUG msg=standard
 	with := l.With("a", 1)
 	if got := with.ImpliedArgs(); len(got) != 2 || len(l.ImpliedArgs()) != 0 || !strings.HasPrefix(with.Name(), "raft") {
 		t.Errorf("implied arguments %v, name %s", got, with.Name())
+	}
+}
+
+func TestGroupsShareOneMessageAboutAFullDisk(t *testing.T) {
+	defer func(old *rate.Limiter) { fullDiskLines = old }(fullDiskLines)
+	fullDiskLines = rate.NewLimiter(0, 1)
+	var out bytes.Buffer
+	for range 3 {
+		l := newRaftLogger(slog.New(slog.NewTextHandler(&out, nil)))
+		l.Error("failed to append to logs", "error", fmt.Errorf("allocate: %w", syscall.ENOSPC))
+		l.Error("failed to append to logs", "error", syscall.EIO)
+	}
+	if full, other := strings.Count(out.String(), syscall.ENOSPC.Error()), strings.Count(out.String(), syscall.EIO.Error()); full != 1 || other != 3 {
+		t.Errorf("logged\n%s", &out)
 	}
 }
 

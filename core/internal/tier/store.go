@@ -93,8 +93,11 @@ func (s *Store) download(ctx context.Context, buffer []byte, name string, e Exte
 	if s.Objects == nil {
 		return c, errNoStore
 	}
-	data, err := s.Objects.GetRange(ctx, buffer, name, objectstore.Range{Offset: e.Position, Length: int64(e.Length)})
-	s.downloaded.Add(int64(len(data)))
+	data, intact, err := getIntact(func() ([]byte, error) {
+		data, err := s.Objects.GetRange(ctx, buffer, name, objectstore.Range{Offset: e.Position, Length: int64(e.Length)})
+		s.downloaded.Add(int64(len(data)))
+		return data, err
+	}, func(data []byte) bool { return crc32.Checksum(data, castagnoli) == e.Checksum })
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if err := s.findOwnMark(ctx); err != nil { // the object is not lost if this is another store
@@ -105,7 +108,7 @@ func (s *Store) download(ctx context.Context, buffer []byte, name string, e Exte
 		return c, failed(ctx, &s.readErrors, err)
 	case len(data) != int(e.Length):
 		return c, s.lost(name, e, "is truncated")
-	case crc32.Checksum(data, castagnoli) != e.Checksum:
+	case !intact:
 		return c, s.lost(name, e, fmt.Sprintf("fails its checksum at byte %d", e.Position))
 	case e.Level == levelBlock:
 		return content{block: data}, nil
@@ -114,6 +117,16 @@ func (s *Store) download(ctx context.Context, buffer []byte, name string, e Exte
 		return c, s.lost(name, e, fmt.Sprintf("is unreadable (%v)", err))
 	}
 	return c, nil
+}
+
+// getIntact reads data, and reads it once more if it fails a check. Damage in transit is then not taken for a damaged object.
+func getIntact(get func() ([]byte, error), check func([]byte) bool) (data []byte, intact bool, err error) {
+	for range 2 {
+		if data, err = get(); err != nil || check(data) {
+			return data, err == nil, err
+		}
+	}
+	return data, false, nil
 }
 
 func (s *Store) lost(name string, e Extent, problem string) error {
@@ -155,7 +168,7 @@ func (s *Store) putJSON(ctx context.Context, name string, v any) error {
 }
 
 func (s *Store) getJSON(ctx context.Context, name string, v any) (found bool, _ error) {
-	text, err := s.Objects.Get(ctx, nil, name, maxJSONBytes)
+	text, _, err := getIntact(func() ([]byte, error) { return s.Objects.Get(ctx, nil, name, maxJSONBytes) }, json.Valid)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}

@@ -100,6 +100,38 @@ func (h *history) expectFrom(offset int64) {
 	}
 }
 
+// garblingBackend changes the first byte of as many responses as faults says.
+type garblingBackend struct {
+	objectstore.Backend
+	faults int
+}
+
+func (b *garblingBackend) Get(ctx context.Context, dst []byte, name string, r objectstore.Range) ([]byte, error) {
+	data, err := b.Backend.Get(ctx, dst, name, r)
+	if b.faults--; err == nil && b.faults >= 0 {
+		data[len(dst)] ^= 1
+	}
+	return data, err
+}
+
+func TestOnlyRepeatedDamageIsReported(t *testing.T) {
+	h, ctx := newHistory(t, 1<<20), t.Context()
+	h.add(2)
+	check(t, h.Remote.store.putJSON(ctx, "claim", map[string]int{"n": 1}))
+	backend := &garblingBackend{Backend: h.backend.Backend}
+	h.backend.Backend = backend
+	for faults, damaged := range []bool{false, false, true} {
+		backend.faults = faults
+		if _, err := h.Remote.download(ctx, h.Manifest, h.Manifest.Extents[0]); (err != nil) != damaged {
+			t.Errorf("after %d damaged responses, an extent gives %v", faults, err)
+		}
+		backend.faults = faults
+		if _, err := h.Remote.store.getJSON(ctx, "claim", new(any)); (err != nil) != damaged {
+			t.Errorf("after %d damaged responses, a claim gives %v", faults, err)
+		}
+	}
+}
+
 func TestLongHistoryHasASmallManifest(t *testing.T) {
 	h, ctx := newHistory(t, 1<<20), t.Context()
 	const objects = 5*fanout + 7
