@@ -50,6 +50,15 @@ func (r *readAhead) get(key []byte) (value []byte, known bool) {
 	return value, true
 }
 
+// loaded returns the entries that were read, from a key on. It returns none if the base may have another one before them.
+func (r *readAhead) loaded(from []byte) []baseEntry {
+	if string(from) < r.from || string(from) >= r.to {
+		return nil
+	}
+	at, _ := r.search(from)
+	return r.entries[at:]
+}
+
 // scan is Base.Scan. It reads no further than end, which is at least to.
 func (r *readAhead) scan(base Base, from, to, end string, visit func(key, value []byte) bool) error {
 	for ; from < to; from = r.to {

@@ -188,7 +188,7 @@ func (t *Table) noteOrder(id entryID) {
 }
 
 // first returns the first entry with from <= key < to whose value is accepted. The value is nil if there is none. The key is
-// valid until the next change.
+// valid until the next change or search.
 func (t *Table) first(o *order, from, to []byte, accept func(value []byte) bool) (key, value []byte) {
 	if bytes.Compare(from, to) >= 0 {
 		return nil, nil
@@ -201,7 +201,7 @@ func (t *Table) first(o *order, from, to []byte, accept func(value []byte) bool)
 		before = key
 	}
 	if !t.complete && !bytes.Equal(from, before) {
-		if storedKey, stored := t.firstStored(&o.ahead, string(from), string(before), string(to), accept); stored != nil {
+		if storedKey, stored := t.firstStored(&o.ahead, from, before, to, accept); stored != nil {
 			return storedKey, stored
 		}
 	}
@@ -209,7 +209,20 @@ func (t *Table) first(o *order, from, to []byte, accept func(value []byte) bool)
 }
 
 // firstStored is first for the unchanged entries of the base. It may read ahead up to end.
-func (t *Table) firstStored(ahead *readAhead, from, to, end string, accept func(value []byte) bool) (key, value []byte) {
+func (t *Table) firstStored(ahead *readAhead, from, to, end []byte, accept func(value []byte) bool) (key, value []byte) {
+	for _, e := range ahead.loaded(from) {
+		if bytes.Compare(e.key, to) >= 0 {
+			return nil, nil
+		}
+		if !t.isDirty(e.key) && accept(e.value) {
+			return e.key, bytes.Clone(e.value)
+		}
+	}
+	return t.scanStored(ahead, string(from), string(to), string(end), accept)
+}
+
+// scanStored is firstStored for an entry that may not have been read ahead. A scan allocates several times.
+func (t *Table) scanStored(ahead *readAhead, from, to, end string, accept func(value []byte) bool) (key, value []byte) {
 	t.fail(ahead.scan(t.base, from, to, end, func(k, v []byte) bool {
 		if t.isDirty(k) || !accept(v) {
 			return true

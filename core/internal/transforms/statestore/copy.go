@@ -121,8 +121,20 @@ func (c *Copy) emptyBuffer(ctx context.Context) error {
 // replaceBuffer writes changes of a size to the database, and empties the buffer, whose effect they must include.
 func (c *Copy) replaceBuffer(ctx context.Context, all cursor, size int64) error {
 	batch := &Batch{copy: c, batch: c.store.db.newChanges(int(size))}
+	var deleted [][]byte // since the last value
 	for next := all.first(); next != nil; next = all.after(next) {
+		if next.value == nil {
+			deleted = append(deleted, next.key)
+			continue
+		}
+		if err := batch.deleteAll(deleted); err != nil {
+			return err
+		}
+		deleted = deleted[:0]
 		batch.Set(next.key, next.value)
+	}
+	if err := batch.deleteAll(deleted); err != nil {
+		return err
 	}
 	if err := batch.write(ctx); err != nil {
 		return err
@@ -149,9 +161,7 @@ func (b *Batch) Set(key, value []byte) {
 	f := b.copy.filter.Load()
 	if value == nil {
 		b.batch.delete(b.key)
-		if f != nil {
-			f.deleted++
-		}
+		f.noteDeleted(1)
 		return
 	}
 	b.batch.set(b.key, value)

@@ -44,6 +44,12 @@ func (f *filter) bytes() int64 {
 	return int64(len(f.words)) * 8
 }
 
+func (f *filter) noteDeleted(keys int) {
+	if f != nil {
+		f.deleted += int64(keys)
+	}
+}
+
 func (f *filter) locate(key []byte) (word *atomic.Uint64, mask uint64) {
 	hash := maphash.Bytes(filterSeed, key)
 	index, _ := bits.Mul64(hash, uint64(len(f.words)))

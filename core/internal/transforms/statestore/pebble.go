@@ -75,15 +75,16 @@ func (db pebbleDB) startFlush() error {
 	return err
 }
 
-// pebbleChanges implements changes. It ignores the errors of Set and Delete, because only an indexed batch can fail.
+// pebbleChanges implements changes. It ignores the errors of each change, because only an indexed batch can fail.
 type pebbleChanges struct {
 	db    *pebble.DB
 	batch *pebble.Batch
 }
 
-func (c *pebbleChanges) set(key, value []byte) { _ = c.batch.Set(key, value, nil) }
-func (c *pebbleChanges) delete(key []byte)     { _ = c.batch.Delete(key, nil) }
-func (c *pebbleChanges) apply() error          { return c.db.Apply(c.batch, pebble.NoSync) }
+func (c *pebbleChanges) set(key, value []byte)       { _ = c.batch.Set(key, value, nil) }
+func (c *pebbleChanges) delete(key []byte)           { _ = c.batch.Delete(key, nil) }
+func (c *pebbleChanges) deleteRange(from, to []byte) { _ = c.batch.DeleteRange(from, to, nil) }
+func (c *pebbleChanges) apply() error                { return c.db.Apply(c.batch, pebble.NoSync) }
 
 // pebbleLogger reports Pebble's errors. Its Fatalf does not end the process, because the database is only a cache.
 type pebbleLogger struct{ logger *slog.Logger }

@@ -39,6 +39,7 @@ type database interface {
 type changes interface {
 	set(key, value []byte)
 	delete(key []byte)
+	deleteRange(from, to []byte)
 	apply() error
 }
 
