@@ -84,7 +84,7 @@ type decoding struct {
 	rewriter rewritingCodec // nil unless codec is one
 	converts bool           // codec is a convertingCodec
 	actions  []abi.Action   // see convertKept
-	kept     *record.Record // the last record that convertKept emitted to have it rewritten
+	kept     *record.Record // a copy that convertKept has emitted, until its value is rewritten
 }
 
 func (d *decoding) open(codec Codec, stateful bool) {
@@ -239,17 +239,20 @@ func (d *decoding) rewrites(known *parses, from *set, a, b int) bool {
 	return false
 }
 
-// convertKept returns the actions on record i. If the stage converts or rewrites the record, keeping it means emitting its
-// decoded form, which comes first because it takes the input's offset.
+// convertKept returns the actions on record i. If the stage converts or rewrites the record, keeping it means emitting a
+// copy, which comes first because it takes the input's offset.
 func (r *run) convertKept(i int, group []abi.Action) []abi.Action {
 	d := &r.out.decoding
 	at := slices.IndexFunc(group, func(a abi.Action) bool { return a.Kind == abi.Keep })
 	if at < 0 || r.from.records[i].Value == nil || !d.converts && !d.rewrites(&r.out.parses, &r.from, i, i+1) {
 		return group
 	}
-	emit := abi.Action{Kind: abi.Emit, Partition: abi.ByKey, Record: r.out.arena.Record(&d.records[i-d.first])}
-	if !d.converts {
-		d.kept = emit.Record
+	emit := abi.Action{Kind: abi.Emit, Partition: abi.ByKey}
+	if d.converts {
+		emit.Record = r.out.arena.Record(&d.records[i-d.first])
+	} else {
+		d.kept = r.out.arena.Record(&r.from.records[i])
+		emit.Record = d.kept
 	}
 	d.actions = append(append(append(d.actions[:0], emit), group[:at]...), group[at+1:]...)
 	return d.actions
@@ -290,6 +293,10 @@ func (r *run) encode(i int, made *record.Record, routed bool) error {
 	if r.aborted != nil {
 		return r.aborted
 	}
+	if made == d.kept {
+		d.kept = nil
+		return d.rewrite(r, made)
+	}
 	if routed || !r.current.plainKeys {
 		if err := r.encodeKey(i, made); err != nil {
 			return err
@@ -301,16 +308,11 @@ func (r *run) encode(i int, made *record.Record, routed bool) error {
 	original, plain := r.from.records[i].Value, r.current.plainOutputs
 	// A stage with plain outputs routes an input that it cannot process, which does not have the format of its results.
 	keepsBytes := plain && routed || !plain && !d.converts
-	if made == d.kept || keepsBytes && original != nil && bytes.Equal(made.Value, d.records[i-d.first].Value) {
-		if made.Value = original; made != d.kept && !d.rewrites(&r.out.parses, &r.from, i, i+1) {
-			return nil
+	if keepsBytes && original != nil && bytes.Equal(made.Value, d.records[i-d.first].Value) {
+		if made.Value = original; d.rewrites(&r.out.parses, &r.from, i, i+1) {
+			return d.rewrite(r, made)
 		}
-		value, err := d.rewriter.Rewrite(original)
-		if d.kept = nil; err != nil {
-			return r.noteAbort(fmt.Errorf("output: %w", err))
-		}
-		made.Value, err = r.keepEncoded(value)
-		return err
+		return nil
 	}
 	if plain || r.call.Timer { // the value is unrelated to the schema of an input
 		if original = nil; !d.converts {
@@ -327,6 +329,16 @@ func (r *run) encode(i int, made *record.Record, routed bool) error {
 	if made.Value, err = r.keepEncoded(value); err == nil && !r.last {
 		r.out.parses.keepIndex(i, made.Value, index)
 	}
+	return err
+}
+
+// rewrite replaces the value of an output that has the bytes of its input.
+func (d *decoding) rewrite(r *run, made *record.Record) error {
+	value, err := d.rewriter.Rewrite(made.Value)
+	if err != nil {
+		return r.noteAbort(fmt.Errorf("output: %w", err))
+	}
+	made.Value, err = r.keepEncoded(value)
 	return err
 }
 
