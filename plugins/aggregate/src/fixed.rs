@@ -7,7 +7,6 @@ use crate::config::Hops;
 use crate::input::Input;
 use crate::layout::Layout;
 use crate::open::Open;
-use crate::sets::Values;
 use crate::stamp::Stamp;
 use crate::totals::Totals;
 use crate::wire::Writer;
@@ -50,6 +49,9 @@ pub struct Fixed {
     missed: bool,
     key: Vec<u8>,
     value: Vec<u8>,
+    /// What `conclude` has read, and its result. They keep their memory, because many windows close at once.
+    concluded: Totals,
+    result: Vec<u8>,
 }
 
 impl Fixed {
@@ -67,6 +69,8 @@ impl Fixed {
             missed: false,
             key: Vec::new(),
             value: Vec::new(),
+            concluded: Totals::new(layout),
+            result: Vec::new(),
         }
     }
 
@@ -180,7 +184,8 @@ impl Fixed {
                 if !self.updates {
                     return Err(Outcome::Rejected(CODE_REGROUPED, REGROUPED));
                 }
-                emit(group, &self.result(&self.key, bounds).0, None, out);
+                self.conclude(scope_of(&self.key, &mut Vec::new()), bounds);
+                emit(group, &self.result, None, out);
             }
             // The window closed under a shorter grace period.
             (None, Some((_, end))) if end <= now && end <= self.closed_through(None, now) => {
@@ -236,16 +241,16 @@ impl Fixed {
         });
     }
 
-    /// The result of the stored totals in `value` under their own settings, and their distinct values.
+    /// Renders the stored totals in `value` under their own settings. `scope` is that of their distinct values.
     #[inline(never)]
-    fn result(&self, key: &[u8], bounds: Bounds) -> (Vec<u8>, Values) {
+    fn conclude(&mut self, scope: &[u8], bounds: Bounds) {
         if self.value.starts_with(b"{") {
-            return (self.value.clone(), Values::default());
+            self.concluded.values.clear();
+            return json::assign(&self.value, &mut self.result);
         }
-        let (mut totals, mut result) = (Totals::stored_like(&self.open.layout, &self.value), Vec::with_capacity(256));
-        totals.conclude(scope_of(key, &mut Vec::new()));
-        totals.render(bounds, &mut result);
-        (result, totals.values)
+        self.concluded.read_with_layout(&self.value);
+        self.concluded.conclude(scope);
+        self.concluded.render(bounds, &mut self.result);
     }
 
     /// Handles a window's timer. The settings may have changed since it was set.
@@ -256,11 +261,13 @@ impl Fixed {
         }
         if state::get_into(key, &mut self.value) {
             let emitted = self.stamp.remove(&mut self.value).emitted && self.updates;
-            let (result, values) = self.result(key, Some((start, end)));
+            let mut scope = std::mem::take(&mut self.key);
+            self.conclude(scope_of(key, &mut scope), Some((start, end)));
             if !emitted {
-                emit(group, &result, Some(end), out);
+                emit(group, &self.result, Some(end), out);
             }
-            values.delete(scope_of(key, &mut self.key), at);
+            self.concluded.values.delete(&scope, at);
+            self.key = scope;
         }
         state::delete(key);
         closed::advance(end, &mut self.value);

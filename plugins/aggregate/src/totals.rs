@@ -71,12 +71,13 @@ impl Totals {
         Self::converted(&Rc::new(Layout::stored(Reader(&stored[1..]).bytes())), stored)
     }
 
-    /// Like `stored`, but faster if their layout is the likely one.
-    pub fn stored_like(likely: &Rc<Layout>, stored: &[u8]) -> Self {
-        if Reader(&stored[1..]).bytes() == likely.text {
-            return Self::converted(likely, stored);
+    /// Is `stored` without allocations, unless the layout changes.
+    pub fn read_with_layout(&mut self, stored: &[u8]) {
+        if equal(Reader(&stored[1..]).bytes(), &self.layout.text) {
+            self.read(stored);
+        } else {
+            *self = Self::stored(stored);
         }
-        Self::stored(stored)
     }
 
     /// Reads totals of any layout into this one.
