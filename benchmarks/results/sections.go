@@ -34,7 +34,7 @@ var sections = []section{
 	},
 	{
 		name: "nexmark", command: "go run ./benchmarks/nexmark",
-		trial: "-queries q0,q20 -events 20000 -warm 0", minutes: 85, diskGB: 10,
+		trial: "-queries q0,q20 -events 20000 -warm 0 -fill-cache=false", minutes: 85, diskGB: 10,
 	},
 	{
 		name: "workloads",
