@@ -121,6 +121,24 @@ func TestConcealingStagesRemoveOverriddenProtobufValues(t *testing.T) {
 	}
 }
 
+func TestMapKeyOfTheWrongWireTypeFailsOnlyItsRecord(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{})
+	c := b.Client(t)
+	id := typedTopic(t, b, "typed", sr.Schema{Type: sr.TypeProtobuf, Schema: `syntax="proto3"; message M{map<string,string> m=1; string mail=2;}`})
+	framed := func(payload string) string { return string([]byte{0, 0, 0, 0, byte(id), 0}) + payload }
+	bad, good := framed("\x0a\x05\x0a\x01k\x08\x07"), framed("\x12\x0a[redacted]")
+	topic(t, c, "raw", 1)
+	topic(t, c, "out", 1)
+	cliOutput(t, b, "module", "push", "--builtin", "redact")
+	cliOutput(t, b, "derive", "create", "masked", "--topic", "raw", "--output", "out", "--stage", "redact,on_error=drop"+maskMail[len("redact"):])
+	produce(t, c, "raw", 0, bad, good)
+	awaitEnd(t, c, "out", 0, 1)
+	if got := values(rows(t, c, "out", 0)); !slices.Equal(got, []string{good}) {
+		t.Errorf("the output has %q", got)
+	}
+}
+
 // keepsAndRoutes is a stateful module with plain outputs. It keeps each record, and also routes it to a topic.
 func keepsAndRoutes(topic string) []byte {
 	const keep, route, topicAt, answerAt = 1, 2, 256, 512

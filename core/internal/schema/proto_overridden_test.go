@@ -1,10 +1,13 @@
 package schema
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"testing"
 
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
 func TestOverriddenFieldsAreFound(t *testing.T) {
@@ -62,5 +65,66 @@ func TestMarshaledMessagesOverrideNothing(t *testing.T) {
 			}
 			s.MayOverride(framed(string(r.protoPayload(t, message)))) // damaged values must not panic
 		}
+	}
+}
+
+// wireFields returns well-formed fields whose wire types often differ from those of the message, which may be nil.
+func (r *sampler) wireFields(message protoreflect.MessageDescriptor, depth int) (b []byte) {
+	for range r.IntN(5) {
+		number, wire := protowire.Number(1+r.IntN(3)), protowire.Type(r.IntN(4))
+		var inner protoreflect.MessageDescriptor
+		if message != nil && message.Fields().Len() > 0 {
+			fd := message.Fields().Get(r.IntN(message.Fields().Len()))
+			if number, inner = fd.Number(), fd.Message(); r.IntN(4) > 0 {
+				wire = wireType(fd.Kind())
+			}
+		}
+		var content []byte
+		if depth < 3 && inner != nil {
+			content = r.wireFields(inner, depth+1)
+		} else if wire == protowire.BytesType {
+			content = []byte("ab"[:r.IntN(3)])
+		}
+		switch b = protowire.AppendTag(b, number, wire); wire {
+		case protowire.VarintType:
+			b = protowire.AppendVarint(b, r.Uint64N(3))
+		case protowire.Fixed32Type:
+			b = protowire.AppendFixed32(b, r.Uint32N(3))
+		case protowire.Fixed64Type:
+			b = protowire.AppendFixed64(b, r.Uint64N(3))
+		case protowire.BytesType:
+			b = protowire.AppendBytes(b, content)
+		default:
+			b = protowire.AppendTag(append(b, content...), number, protowire.EndGroupType)
+		}
+	}
+	return b
+}
+
+func TestFieldsOfAnyWireTypeAreConvertedOrRefused(t *testing.T) {
+	converted, refused := 0, 0
+	for seed := range uint64(300) {
+		r := &sampler{Rand: rand.New(rand.NewPCG(seed, 4))}
+		s := compiled(t, Protobuf, r.protoSchema())
+		for range 100 {
+			value := framed("\x00" + string(r.wireFields(s.format.(*protoFormat).file.Messages().Get(0), 0)))
+			text, err := s.AppendJSON(nil, value)
+			if err != nil {
+				refused++
+				continue
+			}
+			converted++
+			s.MayOverride(value)
+			again, err := s.Encode(new(Scratch), nil, text, value)
+			if err != nil {
+				t.Fatalf("seed %d: %q, which is %s, cannot be encoded: %v", seed, value, text, err)
+			}
+			if same, err := s.AppendJSON(nil, again); err != nil || !bytes.Equal(same, text) {
+				t.Fatalf("seed %d: %q changes from %s to %s, %v", seed, value, text, same, err)
+			}
+		}
+	}
+	if converted < 10_000 || refused == 0 {
+		t.Errorf("%d values were converted, and %d refused", converted, refused)
 	}
 }

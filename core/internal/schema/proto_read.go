@@ -54,7 +54,17 @@ func (f *protoFormat) unmarshal(memory *workmem.Meter, descriptor protoreflect.M
 		return nil, err
 	}
 	m := dynamicpb.NewMessage(descriptor)
-	return m, proto.UnmarshalOptions{RecursionLimit: maxProtoDepth, Resolver: &f.extensions.types}.Unmarshal(body, m)
+	return m, unmarshalSafely(proto.UnmarshalOptions{RecursionLimit: maxProtoDepth, Resolver: &f.extensions.types}, body, m)
+}
+
+// unmarshalSafely turns a panic of the library into an error. It panics at a map entry whose last key has the wrong wire type.
+func unmarshalSafely(o proto.UnmarshalOptions, body []byte, m *dynamicpb.Message) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("it is not a valid %s: %v", m.Descriptor().FullName(), p)
+		}
+	}()
+	return o.Unmarshal(body, m)
 }
 
 // choose returns the message of the type that body fits best. The order of the candidates breaks a tie, unless the

@@ -18,10 +18,17 @@ const maxScratchBytes = workmem.FreeBytes
 // statefulWait limits a stateful stage's wait for room for JSON. Its derivation then retries.
 const statefulWait = 5 * time.Second
 
-// metered runs a check or a conversion within the budgets. The error is that of the budgets; see workmem.Meter.Run.
-func (s *Session) metered(convert func()) error {
+// metered runs a check or a conversion within the budgets. The error is that of the budgets; see workmem.Meter.Run. A panic
+// only ends the run, because a stored record would otherwise stop the broker after every start.
+func (s *Session) metered(convert func()) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			s.scratch = schema.Scratch{}
+			err = &pipeline.AbortError{Err: errcode.New(errcode.InvalidRecord, "cannot apply the schema of a record: internal error: %v", p)}
+		}
+	}()
 	s.scratch.Meter = &s.meter
-	err := s.meter.Run(s.ctx, convert)
+	err = s.meter.Run(s.ctx, convert)
 	if s.scratch.Size() > maxScratchBytes {
 		s.scratch = schema.Scratch{}
 	}

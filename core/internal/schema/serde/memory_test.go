@@ -131,3 +131,13 @@ func TestOneRunMayUseMoreSchemasThanTheCacheHolds(t *testing.T) {
 		t.Errorf("the run uses only %d bytes of schemas", cache.live)
 	}
 }
+
+func TestPanicOfAConversionEndsOnlyTheRun(t *testing.T) {
+	s := new(Session)
+	if err := s.metered(func() { panic("defect") }); !aborts(err) || !strings.Contains(err.Error(), "defect") {
+		t.Errorf("got %v", err)
+	}
+	if err := s.metered(func() {}); err != nil {
+		t.Errorf("the next conversion fails: %v", err)
+	}
+}
