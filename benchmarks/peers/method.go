@@ -49,14 +49,17 @@ func (m method) legend() string {
 func (m method) run(entrants []entrant, ratios []ratio) (result, error) {
 	n := len(entrants)
 	r := result{samples: make([][]sample, n), steady: make([]bool, n), precision: m.precision}
+	spare := make([]time.Duration, n) // the unused part of each warm-up limit
 	for i, e := range entrants {
 		if e.turn == nil {
 			continue
 		}
 		var err error
+		began := time.Now()
 		if r.steady[i], err = m.warmUp(e); err != nil {
 			return r, fmt.Errorf("%s: %w", e.name, err)
 		}
+		spare[i] = m.warmLimit - time.Since(began)
 	}
 	for began := time.Now(); r.rounds < m.rounds || (!r.settled(ratios) && time.Since(began) < m.limit); r.rounds++ {
 		for k := range n {
@@ -64,7 +67,7 @@ func (m method) run(entrants []entrant, ratios []ratio) (result, error) {
 			if entrants[i].turn == nil {
 				continue
 			}
-			s, err := m.turn(entrants[i], "round")
+			s, err := m.warmTurn(entrants[i], &spare[i])
 			if err != nil {
 				return r, fmt.Errorf("%s: %w", entrants[i].name, err)
 			}
@@ -96,6 +99,19 @@ func (m method) warmUp(e entrant) (bool, error) {
 		}
 	}
 	return false, nil
+}
+
+// warmTurn returns the sample of a round. A compiler can pause during the warm-up and resume in the rounds, so a turn
+// in which it worked is discarded and repeated until the spare time is used up.
+func (m method) warmTurn(e entrant, spare *time.Duration) (sample, error) {
+	for {
+		began := time.Now()
+		s, err := m.turn(e, "round")
+		if err != nil || s.compiling <= maxCompiling || *spare <= 0 {
+			return s, err
+		}
+		*spare -= time.Since(began)
+	}
 }
 
 // maxCompiling is the share of one CPU that the compilers of a warm JVM use.
@@ -148,7 +164,7 @@ func (r result) ratioCell(q ratio) string {
 	return i.String()
 }
 
-// coldMark is the suffix for the i-th entrant's rate. A compiler can pause during the warm-up and resume in the rounds.
+// coldMark is the suffix for the i-th entrant's rate.
 func (r result) coldMark(i int) string {
 	compiling := each(r.samples[i], func(s sample) float64 { return s.compiling })
 	if len(compiling) == 0 || r.steady[i] && measure.Median(compiling) <= maxCompiling {

@@ -42,6 +42,12 @@ func TestMethod(t *testing.T) {
 		"compiler resumes in the rounds": {func(n int) sample {
 			return sample{rate: 200, compiling: float64(min(n/4, 1)) * 0.3}
 		}, "2.00 (2.00–2.00)", " ‡", 5},
+		"compiler resumes for ten turns": {func(n int) sample {
+			if n >= 4 && n < 14 {
+				return sample{rate: 50, compiling: 0.6}
+			}
+			return sample{rate: 200}
+		}, "2.00 (2.00–2.00)", "", 5},
 		"one outlier": {func(n int) sample {
 			if n == 6 {
 				return sample{rate: 20}

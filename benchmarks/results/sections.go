@@ -25,8 +25,8 @@ var sections = []section{
 		trial: peersTrial, minutes: 15, diskGB: 40,
 	},
 	{
-		name: "stateless", command: jobs + "-warm-limit 120s -jobs pipeline,pipeline-varied,pipeline-avro,pipeline-protobuf,keyed,keyed-synced",
-		trial: peersTrial, minutes: 15, diskGB: 35, chart: true,
+		name: "stateless", command: jobs + "-warm-limit 150s -jobs pipeline,pipeline-varied,pipeline-avro,pipeline-protobuf,keyed,keyed-synced",
+		trial: peersTrial, minutes: 17, diskGB: 40, chart: true,
 	},
 	{
 		name: "stateful", command: jobs + "-warm-limit 120s -rate 0 -jobs count,regroup,lookup,lookup-memory",
