@@ -8,6 +8,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/wasmill/wasmill/core/record"
 )
 
 func subtotalsOf(window, by, values string) string {
@@ -66,6 +68,27 @@ func TestAggregateKeepsSubtotalsConsistentWhenTheirValuesChange(t *testing.T) {
 			h.t.Error("no subtotal has records")
 		}
 	})
+}
+
+// The group counts "b" too, but not "c". The last subtotal's sets follow the first eight, and the counts need one to three bytes.
+func TestAggregateCountsAFieldForTheGroupAndItsSubtotals(t *testing.T) {
+	const result = `g {"start":0,"end":50,"count":20000,"distinct":{"a":128,"b":17000},"subtotals":{` +
+		`"0":{"count":4000,"distinct":{"c":127,"b":3400}},"1":{"count":4000,"distinct":{"c":127,"b":3400}},` +
+		`"2":{"count":4000,"distinct":{"c":127,"b":3400}},"3":{"count":4000,"distinct":{"c":127,"b":3400}}}}`
+	for _, window := range []string{"size", "gap"} {
+		p := newPartition(t, "aggregate")
+		p.configure(`{"` + window + `":"50ms","distinct":["a","b"],"subtotals":{"by":"s","values":[0,1,2,3],"distinct":["c","b"]}}`)
+		for i := range 20_000 {
+			p.process(record.Record{Key: []byte("g"), Value: fmt.Appendf(nil, `{"a":%d,"b":%d,"c":%d,"s":%d}`, i%128, i%17_000, i%127, i%5)})
+		}
+		var got []string
+		for range 50 { // a large session is counted in steps
+			got = append(got, p.process(record.Record{Timestamp: 99, Key: []byte("z"), Value: []byte("{}")})...)
+		}
+		if len(got) != 1 || got[0] != result {
+			t.Errorf("with %q, got %q, want %s", window, got, result)
+		}
+	}
 }
 
 // The cell of "a" has totals of version 5, and that of "b" of version 4.

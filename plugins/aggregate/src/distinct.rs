@@ -2,6 +2,7 @@
 //! so, because they move them between sets. Other windows use `sets`.
 
 use crate::input::Input;
+use crate::layout::Column;
 use crate::step::Step;
 use crate::wire::{Reader, Writer};
 use crate::{digits, keys};
@@ -12,9 +13,10 @@ use wasmill::state;
 const DIGEST_BYTES: usize = 32;
 const SWEEP: u8 = b'x';
 
-/// The id of a column, and the plain form of a value or, unless that is shorter, its SHA-256.
+/// The plain form of a value or, unless that is shorter, its SHA-256.
 pub struct Member {
-    column: u32,
+    /// The indexes of its columns. They differ if the group and a subtotal count the same field.
+    pub columns: [usize; 2],
     text: [u8; DIGEST_BYTES],
     length: usize,
 }
@@ -22,8 +24,8 @@ pub struct Member {
 impl Member {
     /// `set` must follow. A copy of a member that was just written would stall the processor.
     #[inline(always)]
-    pub fn new(column: u32) -> Self {
-        Member { column, text: [0; DIGEST_BYTES], length: 0 }
+    pub fn new(columns: [usize; 2]) -> Self {
+        Member { columns, text: [0; DIGEST_BYTES], length: 0 }
     }
 
     /// Takes the JSON at a place of a value.
@@ -53,27 +55,24 @@ impl Member {
     pub fn append_text(&self, to: &mut Vec<u8>) {
         json::append_start(&self.text, self.length, to);
     }
-
-    /// The bytes after the column's id.
-    #[inline(always)]
-    pub fn text(&self) -> &[u8] {
-        &self.text[..self.length]
-    }
 }
 
-/// The id in the bytes of a `Member`.
+/// The id of the column in a key that `collect` has stored, after its scope.
 pub fn column_of(member: &[u8]) -> u32 {
     u32::from_be_bytes(Reader(member).array())
 }
 
 /// Adds a record's values to a set that is counted later.
-pub fn collect(scope: &mut Vec<u8>, input: &Input) {
+pub fn collect(scope: &mut Vec<u8>, columns: &[Column], input: &Input) {
     let length = scope.len();
-    for (_, member) in &input.parts.distinct {
-        scope.truncate(length);
-        scope.extend_from_slice(&member.column.to_be_bytes());
-        member.append_text(scope);
-        state::put(scope, b"");
+    for member in &input.parts.distinct {
+        let [first, second] = member.columns;
+        for &i in &member.columns[..1 + usize::from(first != second)] {
+            scope.truncate(length);
+            scope.extend_from_slice(&columns[i].id.to_be_bytes());
+            member.append_text(scope);
+            state::put(scope, b"");
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! Lists of the entries of `sets`. An entry has an id, which is shorter than 128 bytes, and one byte of bits.
 
 use crate::wire::Writer;
-use wasmill::bytes::{contains_four, equal};
+use wasmill::bytes::{contains_by_ending, equal};
 
 /// The size above which an `Indexed` list is full.
 const MAX_INDEXED: usize = 1024;
@@ -33,8 +33,8 @@ pub fn at(list: &[u8], start: usize) -> (&[u8], u8) {
 /// The offset of the bits of the entry with an id.
 #[inline(always)]
 pub fn find(list: &[u8], id: &[u8]) -> Option<usize> {
-    // A search for the id's last bytes is several times faster than a walk from entry to entry.
-    id.last_chunk().is_none_or(|&ending| contains_four(list, ending)).then(|| walk(list, id))?
+    // A search for the id's bytes is several times faster than a walk from entry to entry.
+    contains_by_ending(list, id).then(|| walk(list, id))?
 }
 
 #[inline(never)]

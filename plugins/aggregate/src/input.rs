@@ -15,7 +15,8 @@ const MAX_PICKED: usize = 256 << 10;
 #[derive(Clone, Copy)]
 enum Use {
     Number(usize),
-    Distinct(usize),
+    /// See `Member::columns`.
+    Distinct([usize; 2]),
     Pick(usize),
     Term(usize),
     /// The field that selects the subtotal, or a field of a subtotal that the record is not in.
@@ -26,7 +27,7 @@ enum Use {
 #[derive(Default)]
 pub struct Parts {
     pub numbers: Vec<(usize, i128)>,
-    pub distinct: Vec<(usize, distinct::Member)>,
+    pub distinct: Vec<distinct::Member>,
     /// The places in the value.
     pub picks: Vec<(usize, Range<usize>)>,
     terms: Vec<(usize, Range<usize>)>,
@@ -71,7 +72,7 @@ impl Extractor {
             }
         };
         add(&layout.fields[..layout.own_fields], Use::Number);
-        add(&layout.distinct[..layout.own_distinct], Use::Distinct);
+        add(&layout.distinct[..layout.own_distinct], |i| Use::Distinct([i; 2]));
         add(&layout.picks, Use::Pick);
         for (i, term) in layout.top_records.iter().flat_map(|top| &top.terms).enumerate() {
             paths.extend(term.of.clone());
@@ -144,15 +145,24 @@ impl Selector {
     /// Adds the paths of the subtotals, and the uses of all paths for each subtotal.
     fn new(layout: &Layout, subtotals: &Subtotals, paths: &mut Vec<Field>, uses: &mut Vec<Use>) -> Self {
         let (path, Subtotals { by, values, fields, distinct }) = (paths.len(), subtotals);
+        let all: Vec<_> = fields.iter().chain(distinct).filter_map(|column| column.field.clone()).collect();
+        let shared: Vec<_> = distinct.iter().map(|column| find_own(layout, uses, column)).collect();
+        let apart = distinct.iter().zip(&shared).filter(|(_, own)| own.is_none()).map(|(column, _)| column);
         paths.push(by.clone());
-        paths.extend(fields.iter().chain(distinct).filter_map(|column| column.field.clone()));
+        paths.extend(fields.iter().chain(apart).filter_map(|column| column.field.clone()));
         uses.resize(paths.len(), Use::Nothing);
         for i in 0..values.len() {
+            let first = uses.len();
             uses.extend_from_within(..=path);
             uses.extend((layout.own_fields + i * fields.len()..).take(fields.len()).map(Use::Number));
-            uses.extend((layout.own_distinct + i * distinct.len()..).take(distinct.len()).map(Use::Distinct));
+            for (column, shared) in (layout.own_distinct + i * distinct.len()..).zip(&shared) {
+                match *shared {
+                    Some((at, own)) => uses[first + at] = Use::Distinct([own, column]),
+                    None => uses.push(Use::Distinct([column; 2])),
+                }
+            }
         }
-        Selector { path, siblings: Siblings::new(by, &paths[path + 1..]) }
+        Selector { path, siblings: Siblings::new(by, &all) }
     }
 
     #[inline(never)]
@@ -173,6 +183,14 @@ impl Selector {
         }
         Ok(value.get(place).filter(|json| !matches!(json, [] | [b'n', ..])).and_then(|json| subtotals.index_of(json)))
     }
+}
+
+/// The indexes of the path and the column with which the whole group counts the distinct values of a subtotal's column.
+fn find_own(layout: &Layout, uses: &[Use], column: &Column) -> Option<(usize, usize)> {
+    uses.iter().enumerate().find_map(|(path, usage)| match *usage {
+        Use::Distinct([own, _]) if layout.distinct[own].text == column.text => Some((path, own)),
+        _ => None,
+    })
 }
 
 #[cold]
@@ -206,9 +224,9 @@ impl Parts {
                 return Ok(());
             }
             (Use::Number(_), _) => return Err(unusable(path, "is not a number")),
-            (Use::Distinct(i), _) => {
-                self.distinct.push((i, distinct::Member::new(layout.distinct[i].id)));
-                self.distinct.last_mut().expect("it was just added").1.set(value, place);
+            (Use::Distinct(columns), _) => {
+                self.distinct.push(distinct::Member::new(columns));
+                self.distinct.last_mut().expect("it was just added").set(value, place);
                 return Ok(());
             }
             (Use::Pick(_), _) if text.len() > MAX_PICKED / layout.picks.len() => {

@@ -87,7 +87,8 @@ impl Sessions {
         entry.totals.add(input);
         entry.changed = true;
         if !input.parts.distinct.is_empty() {
-            distinct::collect(self.series.begin(SET, &mut self.key).bytes(group).time(start), input);
+            let scope = self.series.begin(SET, &mut self.key).bytes(group).time(start);
+            distinct::collect(scope, &entry.totals.layout.distinct, input);
         }
         if self.open.is_full(index) {
             self.finish();

@@ -10,7 +10,7 @@ use crate::entries::{self, set_bits, Indexed};
 use crate::keys;
 use crate::layout::Column;
 use crate::wire::{self, Reader, Writer};
-use wasmill::{bytes::equal, state};
+use wasmill::state;
 
 /// The average size of a page, which new values rewrite.
 const PAGE_BYTES: u64 = 384;
@@ -66,13 +66,14 @@ impl Sets<'_> {
     #[inline(always)]
     fn count(&mut self, id: &[u8], bits: u8, keyed: bool, store_keys: bool) -> u8 {
         let mut text = Reader(id);
-        let (bank, mut counted) = (text.uint(), 0);
-        for (set, column) in self.all.iter_mut().zip(self.columns) {
-            if bits & set.bit() == 0 || set.bank() != bank {
-                continue;
-            }
+        let (bank, mut counted, mut rest) = (text.uint(), 0, bits);
+        while rest != 0 {
+            let found = self.position(bank / 8, bank % 8 * 8 + u64::from(rest.trailing_zeros()));
+            rest &= rest - 1;
+            let Some(i) = found else { continue };
+            let set = &mut self.all[i];
             if (keyed || store_keys)
-                && !is_new([self.scope, &column.id.to_be_bytes(), text.0], set.epoch, keyed, store_keys)
+                && !is_new([self.scope, &self.columns[i].id.to_be_bytes(), text.0], set.epoch, keyed, store_keys)
             {
                 continue;
             }
@@ -82,6 +83,16 @@ impl Sets<'_> {
             }
         }
         counted
+    }
+
+    /// Finds a set, unless its column was removed. It is at its index until the settings change.
+    #[inline(always)]
+    fn position(&self, epoch: u64, index: u64) -> Option<usize> {
+        let is_it = |set: &Set| set.epoch == epoch && set.index == index;
+        if self.all.get(index as usize).is_some_and(is_it) {
+            return Some(index as usize);
+        }
+        self.all.iter().position(is_it)
     }
 }
 
@@ -105,11 +116,12 @@ impl Values {
     }
 
     pub fn encode(&self, to: &mut Vec<u8>) {
-        to.uint(self.keyed.into()).uint(self.pages.into()).uint(self.bytes).bytes(&self.inline.list);
+        to.uints([self.keyed.into(), self.pages.into(), self.bytes]).bytes(&self.inline.list);
     }
 
     pub fn decode(&mut self, r: &mut Reader) {
-        (self.keyed, self.pages, self.bytes) = (r.flag(), r.uint() as u32, r.uint());
+        let [keyed, pages, bytes] = r.uints();
+        (self.keyed, self.pages, self.bytes) = (keyed != 0, pages as u32, bytes);
         self.inline.clear();
         self.inline.list.extend_from_slice(r.bytes());
     }
@@ -123,32 +135,39 @@ impl Values {
         self.pages > 0 && !self.inline.list.is_empty()
     }
 
-    /// Adds values, each with the index of its set. Some may remain pending.
-    pub fn add(&mut self, sets: &mut Sets, mut members: &[(usize, Member)]) {
-        let mut id = std::mem::take(&mut self.id);
-        while let [(i, first), others @ ..] = members {
-            let (bank, mut bits) = (sets.all[*i].bank(), sets.all[*i].bit());
-            members = others;
-            while let [(i, other), others @ ..] = members {
-                if sets.all[*i].bank() != bank || !equal(other.text(), first.text()) {
-                    break;
-                }
-                (bits, members) = (bits | sets.all[*i].bit(), others);
-            }
-            id.clear();
-            first.append_text(id.uint(bank));
-            let (place, list) = (self.inline.find(&id), &mut self.inline.list);
-            if self.pages == 0 {
-                bits = sets.count(&id, bits & !place.map_or(0, |at| list[at]), self.keyed, false);
-                self.bytes += set_bits(list, place, &id, bits);
+    /// Adds values to their sets. Some may remain pending.
+    pub fn add(&mut self, sets: &mut Sets, members: &[Member]) {
+        for member in members {
+            let [first, second] = member.columns.map(|i| (sets.all[i].bank(), sets.all[i].bit()));
+            if first.0 == second.0 {
+                self.insert(sets, member, first.0, first.1 | second.1);
             } else {
-                set_bits(list, place, &id, bits);
-            }
-            if self.inline.is_full() {
-                self.empty_inline(sets);
+                self.insert_each(sets, member, [first, second]);
             }
         }
-        self.id = id;
+    }
+
+    #[inline(never)]
+    fn insert_each(&mut self, sets: &mut Sets, member: &Member, places: [(u64, u8); 2]) {
+        places.into_iter().for_each(|(bank, bit)| self.insert(sets, member, bank, bit));
+    }
+
+    /// Adds a value to the sets of a bank that have the given bits.
+    #[inline(always)]
+    fn insert(&mut self, sets: &mut Sets, member: &Member, bank: u64, mut bits: u8) {
+        let id = &mut self.id;
+        id.clear();
+        member.append_text(id.uint(bank));
+        let (place, list) = (self.inline.find(id), &mut self.inline.list);
+        if self.pages == 0 {
+            bits = sets.count(id, bits & !place.map_or(0, |at| list[at]), self.keyed, false);
+            self.bytes += set_bits(list, place, id, bits);
+        } else {
+            set_bits(list, place, id, bits);
+        }
+        if self.inline.is_full() {
+            self.empty_inline(sets);
+        }
     }
 
     #[inline(never)]

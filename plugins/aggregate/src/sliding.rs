@@ -58,7 +58,8 @@ impl Sliding {
         self.totals.add(input);
         store_cell(&self.key, b"", &self.totals, &mut self.value);
         if !input.parts.distinct.is_empty() {
-            distinct::collect(self.series.begin(SET, &mut self.key).bytes(group).time(at), input);
+            let scope = self.series.begin(SET, &mut self.key).bytes(group).time(at);
+            distinct::collect(scope, &self.totals.layout.distinct, input);
         }
         Outcome::Added
     }

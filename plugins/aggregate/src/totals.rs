@@ -8,10 +8,9 @@ use crate::sets::{Set, Sets, Values};
 use crate::stats::{each, Stats};
 use crate::subtotals::Subtotals;
 use crate::sum::Sum;
-use crate::wire::{Reader, Writer, FOREIGN};
+use crate::wire::{equal_long, Reader, Writer, FOREIGN};
 use crate::{decimal, digits, top};
 use std::rc::Rc;
-use wasmill::bytes::equal;
 
 /// The first byte of encoded totals. Totals that are stored as their result begin with a brace.
 const VERSION: u8 = 2;
@@ -73,7 +72,7 @@ impl Totals {
 
     /// Is `stored` without allocations, unless the layout changes.
     pub fn read_with_layout(&mut self, stored: &[u8]) {
-        if equal(Reader(&stored[1..]).bytes(), &self.layout.text) {
+        if equal_long(Reader(&stored[1..]).bytes(), &self.layout.text) {
             self.read(stored);
         } else {
             *self = Self::stored(stored);
@@ -222,11 +221,11 @@ impl Totals {
             None if self.values.has_pending() => PENDING_VERSION,
             None => VERSION,
         });
-        to.bytes(&self.layout.text).uint(self.count).uints([self.partial.into(), self.epoch]);
+        to.bytes(&self.layout.text).uints([self.count, self.partial.into(), self.epoch]);
         self.counts.encode(to);
         self.stats.iter().for_each(|stats| stats.encode(to));
         for set in &self.distinct {
-            to.uint(set.count).uints([set.epoch, set.index]);
+            to.uints([set.count, set.epoch, set.index]);
         }
         for pick in &self.picks {
             to.time(pick.at).bytes(&pick.value);
@@ -288,15 +287,17 @@ impl Totals {
 
     #[inline(never)]
     fn decode(&mut self, stored: &[u8], mut r: Reader) {
-        if !equal(r.bytes(), &self.layout.text) {
+        if !equal_long(r.bytes(), &self.layout.text) {
             return self.adopt(Self::stored(stored));
         }
-        (self.count, self.partial, self.epoch) = (r.uint(), r.flag(), r.uint());
+        let [count, partial, epoch] = r.uints();
+        (self.count, self.partial, self.epoch) = (count, partial != 0, epoch);
         self.counts.decode(&mut r, stored[0] == REMOVED_VERSION);
         self.stats.fill_with(|| Stats::decode(&mut r));
         let keyed = stored[0] == KEYED_VERSION;
         for (set, i) in self.distinct.iter_mut().zip(0..) {
-            *set = Set { count: r.uint(), epoch: r.uint(), index: if keyed { i } else { r.uint() } };
+            let [count, epoch, index] = if keyed { [r.uint(), r.uint(), i] } else { r.uints() };
+            *set = Set { count, epoch, index };
         }
         for pick in &mut self.picks {
             pick.at = r.time();

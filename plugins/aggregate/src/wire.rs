@@ -11,9 +11,12 @@ use wasmill::state;
 
 pub const FOREIGN: &str = "the state is not from this plugin; reset the derivation";
 
+/// Numbers below this take one or two bytes.
+const SHORT: u64 = 1 << 14;
+
 pub trait Writer {
     fn uint(&mut self, n: u64) -> &mut Self;
-    /// Like `uint` for each number, but faster for small ones.
+    /// Like `uint` for each of up to four numbers, but with one store if they are short.
     fn uints<const N: usize>(&mut self, all: [u64; N]) -> &mut Self;
     fn time(&mut self, at: i64) -> &mut Self;
     fn wide(&mut self, n: i128) -> &mut Self;
@@ -33,10 +36,15 @@ impl Writer for Vec<u8> {
 
     #[inline(always)]
     fn uints<const N: usize>(&mut self, all: [u64; N]) -> &mut Self {
-        if all.iter().any(|&n| n >= 0x80) {
-            return all.into_iter().fold(self, Self::uint);
+        const { assert!(N <= 4) }
+        if all.iter().fold(0, |bits, n| bits | n) >= SHORT {
+            return write_each(&all, self);
         }
-        self.extend_from_slice(&all.map(|n| n as u8));
+        let (word, length) = all.iter().fold((0u64, 0), |(word, length), n| {
+            let more = u64::from(*n >= 0x80);
+            (word | (n & 0x7f | more << 7 | n >> 7 << 8) << (8 * length), length + 1 + more as usize)
+        });
+        json::append_start(&word.to_le_bytes(), length, self);
         self
     }
 
@@ -57,6 +65,11 @@ impl Writer for Vec<u8> {
         json::append(content, self.uint(content.len() as u64));
         self
     }
+}
+
+#[inline(never)]
+fn write_each<'a>(all: &[u64], to: &'a mut Vec<u8>) -> &'a mut Vec<u8> {
+    all.iter().fold(to, |to, &n| to.uint(n))
 }
 
 /// Holds the bytes that have not been read.
@@ -87,6 +100,26 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Like `uint` for each of up to four numbers, but with one load if they are short.
+    #[inline(always)]
+    pub fn uints<const N: usize>(&mut self) -> [u64; N] {
+        const { assert!(N <= 4) }
+        if let Some(&bytes) = self.0.first_chunk() {
+            let (mut word, mut length, mut longer) = (u64::from_le_bytes(bytes), 0, 0);
+            let all = [(); N].map(|()| {
+                let more = word >> 7 & 1;
+                let n = word & 0x7f | word >> 1 & 0x7f80 & more.wrapping_neg();
+                (word, length, longer) = (word >> (8 + 8 * more), length + 1 + more as usize, longer | n);
+                n
+            });
+            if longer < SHORT {
+                self.0 = &self.0[length..];
+                return all;
+            }
+        }
+        [(); N].map(|()| self.uint())
+    }
+
     #[inline(always)]
     pub fn flag(&mut self) -> bool {
         self.uint() != 0
@@ -108,6 +141,21 @@ impl<'a> Reader<'a> {
         let (content, rest) = self.0.split_at_checked(length).expect(FOREIGN);
         self.0 = rest;
         content
+    }
+}
+
+/// Is `equal` for texts that are usually long.
+#[inline(always)]
+pub fn equal_long(a: &[u8], b: &[u8]) -> bool {
+    let same = |a: &[u8; 32], b: &[u8; 32]| {
+        let differ = |i: usize| u64::from_le_bytes(a.as_chunks().0[i]) ^ u64::from_le_bytes(b.as_chunks().0[i]);
+        differ(3) | differ(2) | differ(1) | differ(0) == 0
+    };
+    match (a.last_chunk(), b.last_chunk()) {
+        (Some(a_end), Some(b_end)) if a.len() == b.len() => {
+            same(a_end, b_end) && a.as_chunks().0.iter().zip(b.as_chunks().0).all(|(a, b)| same(a, b))
+        }
+        _ => wasmill::bytes::equal(a, b),
     }
 }
 

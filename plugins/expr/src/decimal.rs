@@ -4,6 +4,7 @@
 use crate::short::Short;
 use json::digits;
 use std::cmp::Ordering;
+use wasmill::bytes::{find, only};
 
 pub const PLACES: u32 = 18;
 const WHOLE_DIGITS: u32 = 20;
@@ -85,7 +86,19 @@ impl Decimal {
     /// Reads any JSON number.
     #[inline(always)]
     pub fn parse(number: &[u8]) -> Option<Self> {
-        Self::parse_short(number).or_else(|| Self::parse_long(number))
+        Self::parse_short(number).or_else(|| Self::parse_fraction(number)).or_else(|| Self::parse_long(number))
+    }
+
+    /// Is `parse_long` for a number with 9 to 18 places and no exponent, such as a quotient. It reads eight digits at a time.
+    #[inline(never)]
+    fn parse_fraction(number: &[u8]) -> Option<Self> {
+        let unsigned = number.strip_prefix(b"-").unwrap_or(number);
+        let (whole, fraction) = unsigned.split_at_checked(find(unsigned, 0, [only(b'.')]))?;
+        let (high, low) = fraction.get(1..)?.split_at_checked(8)?;
+        let missing = 10u32.checked_sub(low.len().try_into().ok()?)?;
+        let fraction = digits::whole(high)? * Self::unit(10) + digits::whole(low)? * Self::unit(missing);
+        let magnitude = u128::from(digits::whole(whole)?) * u128::from(Self::unit(PLACES)) + u128::from(fraction);
+        Self::new(unsigned.len() < number.len(), magnitude, PLACES)
     }
 
     #[inline(never)]
@@ -202,7 +215,8 @@ impl Decimal {
             return Some(self);
         }
         let unit = power(self.scale - places);
-        let (units, rest) = (self.magnitude() / unit, self.magnitude() % unit);
+        let units = self.magnitude() / unit;
+        let rest = self.magnitude() - units * unit;
         let away = match rounding {
             Rounding::Nearest => rest * 2 >= unit,
             Rounding::Down => rest != 0 && self.is_negative(),

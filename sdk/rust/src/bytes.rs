@@ -146,14 +146,14 @@ pub fn contains(text: &[u8], part: &[u8]) -> bool {
     false
 }
 
-/// Is `contains` for four bytes. Its speed does not depend on how often some of them occur.
+/// Is `contains`, but compares the rest only where the last four bytes fit. It is faster if single bytes occur often.
 #[inline(never)]
-pub fn contains_four(text: &[u8], part: [u8; 4]) -> bool {
+pub fn contains_by_ending(text: &[u8], part: &[u8]) -> bool {
     const PLACES: usize = 32;
-    let Some(last) = text.len().checked_sub(PLACES + 3) else { return contains(text, &part) };
+    let (Some(last), Some(&ending)) = (text.len().checked_sub(PLACES + 3), part.last_chunk()) else { return contains(text, part) };
     let mut at = 0;
     while let Some(window) = chunk::<{ PLACES + 3 }>(text, at.min(last)).filter(|_| at < last + PLACES) {
-        if Block::has_four(window, part) {
+        if Block::has_four(window, ending) && contains(&text[(at + 4).saturating_sub(part.len())..at.min(last) + PLACES + 3], part) {
             return true;
         }
         at += PLACES;
@@ -176,7 +176,9 @@ mod tests {
                 text[at] = 0; // as the padding is
                 assert!(!equal(&text, &plain), "{at} of {len}");
                 assert_eq!(contains(&text, b"x\0x"), at > 0 && at < len - 1, "{at} of {len}");
-                assert_eq!(contains_four(&text, *b"xx\0x"), at > 1 && at < len - 1, "{at} of {len}");
+                assert_eq!(contains_by_ending(&text, b"xx\0x"), at > 1 && at < len - 1, "{at} of {len}");
+                assert_eq!(contains_by_ending(&text, b"\0xxxxxx"), at + 7 <= len, "{at} of {len}");
+                assert_eq!(contains_by_ending(&text, b"\0x"), at + 2 <= len, "{at} of {len}");
                 assert!(positions(&text, [(0, 9)]).eq([at]), "{at} of {len}");
                 assert!(positions(&text, [only(b'x')]).eq((0..len).filter(|&i| i != at)), "{at} of {len}");
                 for from in 0..=len + 1 {
