@@ -96,14 +96,15 @@ func (rd *reader) findSpans(offset, limit int64, maxBytes int, verified bool) *S
 		if f.limit = min(limit, s.verified.end(o.file, offset, at.pos, f.end)); f.limit == offset {
 			return nil
 		}
-	} else {
-		vfs.BeforeTransfer(min(f.end-at.pos, f.maxBytes))
 	}
 	if f.find(at) != nil || f.Bytes < minSpanBytes || verified && f.Bytes > f.maxBytes {
 		return nil
 	}
 	if f.file = s.share(); f.file == nil {
 		return nil
+	}
+	if !verified { // verified spans are in the page cache
+		vfs.BeforeSend()
 	}
 	openSpans.Add(1)
 	return new(f.Spans)

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime/metrics"
 	"slices"
 	"testing"
 
@@ -186,4 +187,21 @@ func socketPair(t *testing.T) (server *net.TCPConn, client net.Conn) {
 	}
 	t.Cleanup(func() { _, _ = server.Close(), client.Close() })
 	return server, client
+}
+
+// sendfile can wait for the disk although the headers were cached, so the size of the spans must not matter.
+func TestSmallSpansWakeThePoller(t *testing.T) {
+	const finds = 100
+	l := diskLog(t, t.TempDir(), Options{})
+	store(t, l, command(1, 1, recordtest.Opaque(1, 1, minSpanBytes, 0)))
+	created := []metrics.Sample{{Name: "/sched/goroutines-created:goroutines"}}
+	metrics.Read(created)
+	before := created[0].Value.Uint64()
+	for range finds {
+		FindSpans(l, 0, 1, 2*minSpanBytes).Close()
+	}
+	metrics.Read(created)
+	if n := created[0].Value.Uint64() - before; n < finds {
+		t.Errorf("%d searches started %d goroutines", finds, n)
+	}
 }

@@ -3,12 +3,16 @@ package vfs
 // longIOBytes is the size from which a transfer takes much longer than waking a thread.
 const longIOBytes = 256 << 10
 
-// BeforeTransfer is called before a request reads or sends so many bytes; see wakePoller.
+// BeforeTransfer is called before a request reads so many bytes; see wakePoller.
 func BeforeTransfer(bytes int64) {
 	if bytes >= longIOBytes {
 		wakePoller()
 	}
 }
+
+// BeforeSend is called before a request passes bytes to sendfile that may not be in the page cache; see wakePoller.
+// Unlike a read, sendfile cannot be asked not to wait for the disk.
+func BeforeSend() { wakePoller() }
 
 // wakePoller precedes a system call that can take long.
 //
