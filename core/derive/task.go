@@ -125,6 +125,7 @@ func (t *task) run(ctx context.Context) {
 	defer t.gate.lookahead.preview.release()
 	retry := backoff.New(firstPause, longestPause)
 	for ctx.Err() == nil {
+		began, saved := time.Now(), t.saved
 		err := t.attempt(ctx)
 		if ctx.Err() != nil {
 			break
@@ -134,7 +135,9 @@ func (t *task) run(ctx context.Context) {
 		}
 		t.releaseState()
 		text := err.Error()
-		if t.failed.Swap(&text) == nil {
+		// On a full disk, each attempt derives the same records again, which clears failed, and then cannot save its position.
+		repeats := t.failingSince.Load() != 0 && t.saved == saved && time.Since(began) < longestPause
+		if t.failed.Swap(&text) == nil && !repeats {
 			retry.Reset() // it has come further since the last failure
 			t.failingSince.Store(0)
 		}
