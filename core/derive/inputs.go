@@ -31,12 +31,13 @@ func (s *stretch) input() int {
 }
 
 // positionOf returns where a record of the part at hand, which has an offset in the step's source, is in the derivation's. It has
-// a topic only if there are several inputs.
+// a topic only if there are several inputs, or for a tick of a shuffle topic, which has no place in the source.
 func (s *stretch) positionOf(source int, offset int64) account.Position {
 	p := account.Position{Partition: s.number, Offset: offset}
 	if origin, inTail := (tail{s}).envelope(source); inTail {
 		p.Partition, p.Offset = origin.Partition, origin.Offset
 	} else if s.meta.IsTail() {
+		p.Topic = s.meta.Topic
 		return p
 	}
 	if len(s.meta.Inputs) > 0 {

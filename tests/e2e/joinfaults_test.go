@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -90,6 +91,20 @@ func TestHotKeyPausesAJoinAndLosesNothing(t *testing.T) {
 	j.put(stageOf("join", `{"within":"1h"}`))
 	j.awaitCounts(client.JoinCounts{Matched: 1001})
 	j.expect("out", want...)
+}
+
+// So many bytes of pairs need several steps, and the later ones run in timers.
+func TestPauseInALaterStepNamesTheHotRecord(t *testing.T) {
+	t.Parallel()
+	j := newJoiner(t, harness.Options{}, 1, 1)
+	j.put(stageOf("join", `{"within":"1h","max_matches":990}`))
+	j.send("b", slices.Repeat([]event{{0, 1000, "", `{"ref":1,"text":"` + strings.Repeat("x", 4000) + `"}`}}, 1000)...)
+	j.awaitCounts(client.JoinCounts{})
+	j.send("a", event{0, 1234, "", `{"id":1}`})
+	reason := j.await("the pause", func(d *client.Derivation) bool { return d.Paused }).PauseReason
+	for _, want := range []string{"partition 0 of ", "a timer or its output", "a record of a with timestamp 1234 has more than 990"} {
+		wantText(t, reason, want)
+	}
 }
 
 func TestJoinComparesKeysOfAnyFormat(t *testing.T) {

@@ -247,7 +247,8 @@ impl Join {
         let found = &mut self.found;
         if found.matches > self.config.max_matches {
             let (topic, limit) = (&self.config.inputs[id.side].topic, self.config.max_matches);
-            let why = format!("a record of {topic} has more than {limit} partners with its key");
+            let at = id.position.at; // a later step runs in a timer, whose pause does not name the record
+            let why = format!("a record of {topic} with timestamp {at} has more than {limit} partners with its key");
             out.reject(CODE_HOT_KEY, &format!(r#"{why}; raise "max_matches", or filter that key out and replay"#));
             *found = Found::default();
             return false;
