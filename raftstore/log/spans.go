@@ -104,7 +104,8 @@ func (rd *reader) findSpans(offset, limit int64, maxBytes int, verified bool) *S
 		return nil
 	}
 	if !verified { // verified spans are in the page cache
-		vfs.BeforeSend()
+		last := f.spans[len(f.spans)-1]
+		vfs.BeforeSend(f.file, f.spans[0].pos, last.pos+last.size)
 	}
 	openSpans.Add(1)
 	return new(f.Spans)

@@ -8,12 +8,14 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"runtime/metrics"
 	"slices"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
+	"github.com/wasmill/wasmill/raftstore/internal/wakeups"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
@@ -189,19 +191,35 @@ func socketPair(t *testing.T) (server *net.TCPConn, client net.Conn) {
 	return server, client
 }
 
-// sendfile can wait for the disk although the headers were cached, so the size of the spans must not matter.
-func TestSmallSpansWakeThePoller(t *testing.T) {
+// sendfile can wait for the disk although the headers are cached.
+func TestOnlyColdSpansWakeThePoller(t *testing.T) {
 	const finds = 100
 	l := diskLog(t, t.TempDir(), Options{})
 	store(t, l, command(1, 1, recordtest.Opaque(1, 1, minSpanBytes, 0)))
-	created := []metrics.Sample{{Name: "/sched/goroutines-created:goroutines"}}
-	metrics.Read(created)
-	before := created[0].Value.Uint64()
-	for range finds {
-		FindSpans(l, 0, 1, 2*minSpanBytes).Close()
+	find := func() {
+		for range finds {
+			FindSpans(l, 0, 1, 2*minSpanBytes).Close()
+		}
 	}
-	metrics.Read(created)
-	if n := created[0].Value.Uint64() - before; n < finds {
-		t.Errorf("%d searches started %d goroutines", finds, n)
+	if n := wakeups.During(find); n > finds/2 {
+		t.Errorf("%d searches for cached batches started %d goroutines", finds, n)
+	}
+	if err := l.Sync(); err != nil {
+		t.Fatal(err)
+	}
+	if !vfs.Evict(vfs.OS(), l.active.name) {
+		t.Skip("the file system keeps its pages")
+	}
+	f, err := os.Open(l.active.name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	err = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_RANDOM) // no readahead
+	if _, readErr := f.ReadAt(make([]byte, segmentHeaderSize+blockSize), 0); err != nil || readErr != nil {
+		t.Fatal(err, readErr)
+	}
+	if n := wakeups.During(find); n < finds {
+		t.Errorf("%d searches for batches on the disk started %d goroutines", finds, n)
 	}
 }

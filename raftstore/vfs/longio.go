@@ -1,5 +1,7 @@
 package vfs
 
+import "os"
+
 // longIOBytes is the size from which a transfer takes much longer than waking a thread.
 const longIOBytes = 256 << 10
 
@@ -10,9 +12,13 @@ func BeforeTransfer(bytes int64) {
 	}
 }
 
-// BeforeSend is called before a request passes bytes to sendfile that may not be in the page cache; see wakePoller.
+// BeforeSend is called before a request passes the bytes between two positions of a shared file to sendfile; see wakePoller.
 // Unlike a read, sendfile cannot be asked not to wait for the disk.
-func BeforeSend() { wakePoller() }
+func BeforeSend(f *os.File, from, to int64) {
+	if to-from >= longIOBytes || !loaded(f, from, to) {
+		wakePoller()
+	}
+}
 
 // wakePoller precedes a system call that can take long.
 //

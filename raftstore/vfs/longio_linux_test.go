@@ -7,21 +7,12 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"runtime/metrics"
 	"testing"
 
 	"golang.org/x/sys/unix"
-)
 
-// wakeUps counts the goroutines that the process starts during a call.
-func wakeUps(call func()) uint64 {
-	created := []metrics.Sample{{Name: "/sched/goroutines-created:goroutines"}}
-	metrics.Read(created)
-	before := created[0].Value.Uint64()
-	call()
-	metrics.Read(created)
-	return created[0].Value.Uint64() - before
-}
+	"github.com/wasmill/wasmill/raftstore/internal/wakeups"
+)
 
 func randomFile(t *testing.T, size int) (*osFile, []byte) {
 	t.Helper()
@@ -49,7 +40,7 @@ func TestSyncsWakeThePoller(t *testing.T) {
 		"CommitMapped": func() error { return OS().CommitMapped(f.Name(), f.File.Sync) },
 	} {
 		var err error
-		if n := wakeUps(func() { err = sync() }); n == 0 || err != nil {
+		if n := wakeups.During(func() { err = sync() }); n == 0 || err != nil {
 			t.Errorf("%s started %d goroutines: %v", name, n, err)
 		}
 	}
@@ -69,7 +60,7 @@ func TestOnlyColdReadsWakeThePoller(t *testing.T) {
 			}
 		}
 	}
-	if n := wakeUps(read); n > reads/2 {
+	if n := wakeups.During(read); n > reads/2 {
 		t.Errorf("%d cached reads started %d goroutines", reads, n)
 	}
 	// The refused read starts the readahead, which a fast disk can finish within the call. So one of several must wait.
@@ -78,7 +69,7 @@ func TestOnlyColdReadsWakeThePoller(t *testing.T) {
 		if !Evict(OS(), f.Name()) {
 			t.Skip("the file system keeps its pages")
 		}
-		cold += wakeUps(func() { _, _ = f.ReadAt(got, 0) })
+		cold += wakeups.During(func() { _, _ = f.ReadAt(got, 0) })
 	}
 	if cold == 0 {
 		t.Errorf("%d reads from the disk started no goroutine", reads)
