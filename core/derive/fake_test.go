@@ -45,6 +45,7 @@ type fakePartition struct {
 	syncError error         // of Sync
 	fail      error         // of Position and Append
 	noRoom    error         // of Append alone
+	refuse    func() error  // replaces an Append of positions, and runs without mu
 	noAnswer  error         // of Position alone
 	readError error         // of FetchDurable
 	hold      chan struct{} // what Fetch waits for; nil for nothing
@@ -121,6 +122,10 @@ func (p *fakePartition) Claim(ctx context.Context, f partition.Fence, origin str
 
 func (p *fakePartition) Append(ctx context.Context, a partition.Append) (partition.Appended, error) {
 	p.mu.Lock()
+	if refuse := p.refuse; refuse != nil && len(a.Positions) > 0 {
+		p.mu.Unlock()
+		return partition.Appended{}, refuse()
+	}
 	defer p.mu.Unlock()
 	if err := ctx.Err(); err != nil { // there may be no turn to write
 		return partition.Appended{}, err

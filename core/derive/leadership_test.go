@@ -72,29 +72,40 @@ func TestIdleTaskForgetsItsError(t *testing.T) {
 
 // On a full disk, each attempt derives the same records again and then fails to save its position.
 func TestFailingSaveIsOneProblemWithGrowingPauses(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m, source, derived := restingTask(t)
-		synctest.Wait()
-		source.set(func() { source.hold = make(chan struct{}) })
-		source.produce(t, recordtest.Values("k1")...)
-		<-source.held
-		source.set(func() {
-			close(source.hold)
-			source.hold, source.noRoom = nil, errcode.New(errcode.DiskFull, "full")
+	for _, attemptTakes := range []time.Duration{0, 2 * longestPause} {
+		synctest.Test(t, func(t *testing.T) {
+			m, source, derived := restingTask(t)
+			synctest.Wait()
+			var failures []time.Time
+			source.set(func() {
+				source.refuse = func() error {
+					<-time.After(attemptTakes)
+					source.set(func() { failures = append(failures, time.Now()) })
+					return errcode.New(errcode.DiskFull, "full")
+				}
+			})
+			source.produce(t, recordtest.Values("k1")...)
+			<-time.After(5 * time.Minute)
+			since := m.Accounts(7)[0].FailingSince
+			for ; since.IsZero(); since = m.Accounts(7)[0].FailingSince { // an attempt is in progress
+				<-time.After(firstPause)
+			}
+			source.set(func() {
+				source.refuse = nil
+				if since.Sub(failures[0]).Abs() > time.Second {
+					t.Errorf("the failure began at %v, but the account says %v", failures[0], since)
+				}
+				if n := len(failures); failures[n-1].Sub(failures[n-2]) < attemptTakes+longestPause/2 {
+					t.Errorf("the last of %d attempts failed at %v", n, failures[n-2:])
+				}
+			})
+			<-time.After(attemptTakes + 2*longestPause)
+			if next, _ := source.savedPosition(origin); next != 2 || !m.Accounts(7)[0].FailingSince.IsZero() {
+				t.Errorf("after the recovery, the saved position is %d and the account is %+v", next, m.Accounts(7)[0])
+			}
+			wantValues(t, "derived", derived.values(t), "k0", "k1")
 		})
-		began := time.Now()
-		<-time.After(time.Minute)
-		synctest.Wait()
-		if since := m.Accounts(7)[0].FailingSince; since.IsZero() || since.Sub(began) > time.Second {
-			t.Errorf("the failure began at %v, but the account says %v", began, since)
-		}
-		source.set(func() { source.noRoom = nil })
-		<-time.After(2 * longestPause)
-		if next, _ := source.savedPosition(origin); next != 2 || !m.Accounts(7)[0].FailingSince.IsZero() {
-			t.Errorf("after the recovery, the saved position is %d and the account is %+v", next, m.Accounts(7)[0])
-		}
-		wantValues(t, "derived", derived.values(t), "k0", "k1")
-	})
+	}
 }
 
 // TestOtherLeaderMeanwhile: leadership was lost and won again without the task's notice.

@@ -56,7 +56,7 @@ type task struct {
 	begin        int64                  // where the source begins for it while it has no saved position
 	next         atomic.Int64           // source offset that comes next
 	failed       atomic.Pointer[string] // why the last attempt failed; nil when it did not
-	failingSince atomic.Int64           // in ms since 1970; valid while failed is set, and 0 on a follower
+	failingSince atomic.Int64           // in ms since 1970; 0 on a follower, and once the task saves progress or is idle
 	stored       atomic.Int64           // saved, for other goroutines
 	stopped      atomic.Bool            // it rests, and no output has a part of what comes next
 	versions     *versions              // of the saved plan
@@ -125,7 +125,6 @@ func (t *task) run(ctx context.Context) {
 	defer t.gate.lookahead.preview.release()
 	retry := backoff.New(firstPause, longestPause)
 	for ctx.Err() == nil {
-		began, saved := time.Now(), t.saved
 		err := t.attempt(ctx)
 		if ctx.Err() != nil {
 			break
@@ -135,11 +134,8 @@ func (t *task) run(ctx context.Context) {
 		}
 		t.releaseState()
 		text := err.Error()
-		// On a full disk, each attempt derives the same records again, which clears failed, and then cannot save its position.
-		repeats := t.failingSince.Load() != 0 && t.saved == saved && time.Since(began) < longestPause
-		if t.failed.Swap(&text) == nil && !repeats {
+		if t.failed.Swap(&text) == nil && t.failingSince.Load() == 0 {
 			retry.Reset() // it has come further since the last failure
-			t.failingSince.Store(0)
 		}
 		t.failingSince.CompareAndSwap(0, time.Now().UnixMilli())
 		level := slog.LevelWarn
@@ -155,6 +151,12 @@ func (t *task) run(ctx context.Context) {
 	if err := t.end(context.WithoutCancel(ctx)); err != nil && (t.source.Leads() || !ledElsewhere(err)) {
 		t.logger.Warn("cannot save the position of a derivation; its last seconds of work will be repeated", "error", err)
 	}
+}
+
+// endFailure is called when the task has nothing left to do.
+func (t *task) endFailure() {
+	t.failed.Store(nil)
+	t.failingSince.Store(0)
 }
 
 // ledElsewhere reports an error that is normal on a follower: the broker that leads a partition derives from it.
@@ -219,7 +221,7 @@ func (t *task) attempt(ctx context.Context) error {
 			}
 		}
 		if !moved {
-			t.failed.Store(nil) // no record may come for long that would clear it
+			t.endFailure() // no record may come for long that would end it
 			if err := t.awaitMore(ctx, t.next.Load()); err != nil {
 				return err
 			}
@@ -241,7 +243,7 @@ func (t *task) rest(ctx context.Context) error {
 	if err := t.shuffle.trim(ctx); err != nil {
 		return err
 	}
-	t.failed.Store(nil)
+	t.endFailure()
 	t.stopped.Store(!t.finishing() && t.unknown == nil)
 	<-ctx.Done()
 	return ctx.Err()
@@ -284,6 +286,9 @@ func (t *task) save(ctx context.Context, plan transform.Plan) error {
 	position.Plan = t.book.prefix(t.Loader.Image()) + encoded
 	if _, err := t.source.Append(ctx, partition.Append{Positions: t.withLane(position)}); err != nil {
 		return fmt.Errorf("save the position: %w", err)
+	}
+	if next > t.saved { // deriving is not enough: on a full disk, each attempt derives the same records again
+		t.failingSince.Store(0)
 	}
 	t.saved, t.savedAt = next, time.Now()
 	t.stored.Store(next)
