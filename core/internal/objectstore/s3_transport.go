@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -12,6 +13,27 @@ import (
 
 // tcpDialer has the library's settings, and limits unsent data.
 var tcpDialer = net.Dialer{Timeout: 30 * time.Second, KeepAlive: 30 * time.Second, Control: limitUnsent}
+
+func dialTCP(ctx context.Context, network, address string) (net.Conn, error) {
+	c, err := tcpDialer.DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return bulkConn{c}, nil
+}
+
+// bulkConn writes request bodies without TLS in pieces of bulkBytes. net/http would write 32 KiB at a time.
+type bulkConn struct{ net.Conn }
+
+const bulkBytes = 256 << 10
+
+var bulkBuffers = sync.Pool{New: func() any { return new([bulkBytes]byte) }}
+
+func (c bulkConn) ReadFrom(body io.Reader) (int64, error) {
+	buffer := bulkBuffers.Get().(*[bulkBytes]byte)
+	defer bulkBuffers.Put(buffer)
+	return io.CopyBuffer(struct{ io.Writer }{c.Conn}, body, buffer[:]) // the connection's own ReadFrom would ignore the buffer
+}
 
 // progressTransport reports responses, and the transfer of request and response bodies, as progress.
 type progressTransport struct{ inner http.RoundTripper }
@@ -21,7 +43,7 @@ func newTransport(secure bool, o S3Options) (http.RoundTripper, error) {
 	if err != nil {
 		return nil, err
 	}
-	if t.DialContext = tcpDialer.DialContext; o.Dial != nil {
+	if t.DialContext = dialTCP; o.Dial != nil {
 		t.DialContext, t.Proxy = o.Dial, nil
 	}
 	if o.TLS != nil {

@@ -1,7 +1,6 @@
 package objectstore
 
 import (
-	"bytes"
 	"context"
 	"crypto/md5"
 	"encoding/base64"
@@ -18,7 +17,8 @@ import (
 )
 
 const (
-	// partBytes is the size of the parts of an upload. S3 requires at least 5 MiB and allows 10,000 parts.
+	// partBytes is the size of the parts of an upload. S3 requires at least 5 MiB and allows 10,000 parts. MinIO accepts a
+	// chunk of at most 16 MiB; see withTrailer.
 	partBytes = 8 << 20
 	maxParts  = 10_000
 	// abortWait bounds the removal of the parts of a failed upload.
@@ -79,40 +79,6 @@ func readPart(data io.Reader, buffer []byte) (p uploadPart, _ error) {
 	return p, nil
 }
 
-// lentBody is a request body whose bytes can be reused after revoke. The transport may still read the body of a failed
-// attempt after the request has returned.
-type lentBody struct {
-	mu     sync.Mutex // covers reader
-	reader bytes.Reader
-}
-
-func lend(data []byte) *lentBody { return &lentBody{reader: *bytes.NewReader(data)} }
-
-func (b *lentBody) Read(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.reader.Read(p)
-}
-
-// ReadAt lets the library compute a digest without a copy.
-func (b *lentBody) ReadAt(p []byte, offset int64) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.reader.ReadAt(p, offset)
-}
-
-func (b *lentBody) Seek(offset int64, whence int) (int64, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.reader.Seek(offset, whence)
-}
-
-func (b *lentBody) revoke() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.reader.Reset(nil)
-}
-
 // multipartUpload is an object that is invisible until it is complete.
 type multipartUpload struct {
 	client          *regionalClient
@@ -145,17 +111,18 @@ func (u *multipartUpload) add(ctx context.Context, p uploadPart) error {
 		// Without a type, SeaweedFS compresses a part that begins with text, and decompresses all of it for each range read.
 		CustomHeader: http.Header{"Content-Type": {"application/octet-stream"}},
 	}
+	pieces := [][]byte{p.data}
 	if u.crc { // SeaweedFS ignores it in a header
 		done.ChecksumCRC32C = base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, p.crc))
-		o.Trailer = http.Header{minio.ChecksumCRC32C.KeyCapitalized(): {done.ChecksumCRC32C}}
+		pieces = withTrailer(&o, p.data, minio.ChecksumCRC32C.Key(), done.ChecksumCRC32C)
 	} else {
 		digest := md5.Sum(p.data)
 		o.Md5Base64 = base64.StdEncoding.EncodeToString(digest[:])
 	}
 	return u.client.do(func(c *minio.Core) error {
-		body := lend(p.data)
+		body := lend(pieces...)
 		defer body.revoke()
-		part, err := c.PutObjectPart(ctx, u.bucket, u.key, u.id, done.PartNumber, body, int64(len(p.data)), o)
+		part, err := c.PutObjectPart(ctx, u.bucket, u.key, u.id, done.PartNumber, body, body.size, o)
 		if done.ETag = part.ETag; err == nil {
 			u.parts = append(u.parts, done)
 		}
