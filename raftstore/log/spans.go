@@ -105,7 +105,7 @@ func (rd *reader) findSpans(offset, limit int64, maxBytes int, verified bool) *S
 	}
 	if !verified { // verified spans are in the page cache
 		last := f.spans[len(f.spans)-1]
-		vfs.BeforeSend(f.file, f.spans[0].pos, last.pos+last.size)
+		vfs.BeforeSend(o.file, f.spans[0].pos, last.pos+last.size)
 	}
 	openSpans.Add(1)
 	return new(f.Spans)

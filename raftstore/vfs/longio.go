@@ -1,7 +1,5 @@
 package vfs
 
-import "os"
-
 // longIOBytes is the size from which a transfer takes much longer than waking a thread.
 const longIOBytes = 256 << 10
 
@@ -12,12 +10,15 @@ func BeforeTransfer(bytes int64) {
 	}
 }
 
-// BeforeSend is called before a request passes the bytes between two positions of a shared file to sendfile; see wakePoller.
+// BeforeSend is called before a request passes the bytes between two positions of a file to sendfile; see wakePoller.
 // Unlike a read, sendfile cannot be asked not to wait for the disk.
-func BeforeSend(f *os.File, from, to int64) {
-	if to-from >= longIOBytes || !loaded(f, from, to) {
+func BeforeSend(f File, from, to int64) {
+	if to-from >= longIOBytes || !Cached(f, from, to) {
 		wakePoller()
+		return
 	}
+	// Cached also counts the pages that a readahead is still filling. A read wakes the poller before it waits for them.
+	_, _ = f.ReadAt(make([]byte, 1), to-1) // sendfile reports errors
 }
 
 // wakePoller precedes a system call that can take long.

@@ -51,15 +51,6 @@ func Cached(f File, from, to int64) bool {
 	}) == nil && int64(stat.Cache)*page >= to-from
 }
 
-// loaded reports whether the bytes between two positions can be read without waiting for the disk. Unlike Cached, it does not
-// count pages that a readahead is still filling.
-func loaded(f *os.File, from, to int64) bool {
-	page := int64(os.Getpagesize())
-	from -= from % page
-	pages, err := countMapped(int(f.Fd()), from, to)
-	return err == nil && int64(pages)*page >= to-from
-}
-
 // countMapped counts the cached pages between two positions, of which the first is the start of a page.
 func countMapped(fd int, from, to int64) (cached uint64, err error) {
 	mapped, err := unix.Mmap(fd, from, int(to-from), unix.PROT_READ, unix.MAP_SHARED)

@@ -16,7 +16,5 @@ func Evict(FS, string) bool { return true }
 // Cached reports that it is unknown whether bytes are in the page cache.
 func Cached(File, int64, int64) bool { return false }
 
-func loaded(*os.File, int64, int64) bool { return false }
-
 // ChangeTime reports that it is unknown when a file was changed.
 func ChangeTime(File) int64 { return 0 }
