@@ -16,8 +16,9 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 )
 
-// measureUploads compares producers on one broker without and with uploads, at full speed and at a fixed load. Both
-// topics keep the same amount on disk. CPU times include the uploads that finish after the producers have stopped.
+// measureUploads compares producers on one broker without and with uploads, at full speed, at the speed that uploads
+// allow, and at a low load. Both topics keep the same amount on disk. CPU times include the uploads that finish after the
+// producers have stopped.
 func (b *tierBench) measureUploads(ctx context.Context) error {
 	c, err := b.start(ctx, 1)
 	if err != nil {
@@ -30,46 +31,59 @@ func (b *tierBench) measureUploads(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, offered := range []float64{math.Inf(1), b.offered} {
-		var rates, p99, brokerCPU comparison
-		var storeCPU, lag, drain []float64
-		err := b.alternate(func(side int) error {
-			syscall.Sync()
-			broker, store := measure.ProcessorTime(c.Brokers[0].Pid()), b.store.processorTime()
-			o := topics[side].load(b.each)
-			o.Pace = rate.NewLimiter(rate.Limit(offered*mebibyte/batchBytes), o.Connections).Wait
-			r, err := load.Produce(ctx, o)
-			if err != nil {
-				return err
-			}
-			stopped := time.Now()
-			behind, err := topics[side].total(ctx, func(p api.PartitionState) int64 { return p.Tier.UploadLagBytes })
-			if err == nil {
-				err = topics[side].await(ctx, func(p api.PartitionState) bool { return p.Tier.UploadLagBytes == 0 })
-			}
-			perRecord := func(d time.Duration) float64 { return d.Seconds() * 1e6 / float64(r.Records) }
-			rates.add(side, r.BytesPerSecond()/mebibyte)
-			p99.add(side, milliseconds(r.Percentile(0.99)))
-			brokerCPU.add(side, perRecord(measure.ProcessorTime(c.Brokers[0].Pid())-broker))
-			if side == 1 {
-				storeCPU = append(storeCPU, perRecord(b.store.processorTime()-store))
-				lag, drain = append(lag, float64(behind)/mebibyte), append(drain, time.Since(stopped).Seconds())
-			}
+	sustained, err := b.compareUploads(ctx, topics, math.Inf(1))
+	if err != nil {
+		return err
+	}
+	for _, offered := range []float64{sustained, b.offered} {
+		if _, err := b.compareUploads(ctx, topics, offered); err != nil {
 			return err
-		})
+		}
+	}
+	return nil
+}
+
+// compareUploads prints the table for an offered load. It returns the load that producers reached with uploads, in MiB/s.
+func (b *tierBench) compareUploads(ctx context.Context, topics [2]tierTopic, offered float64) (float64, error) {
+	pid := topics[0].cluster.Brokers[0].Pid()
+	var rates, p99, brokerCPU comparison
+	var storeCPU, lag, drain []float64
+	err := b.alternate(func(side int) error {
+		syscall.Sync()
+		broker, store := measure.ProcessorTime(pid), b.store.processorTime()
+		o := topics[side].load(b.each)
+		o.Pace = rate.NewLimiter(rate.Limit(offered*mebibyte/batchBytes), o.Connections).Wait
+		r, err := load.Produce(ctx, o)
 		if err != nil {
 			return err
 		}
-		caption := "Producers at full speed"
-		if !math.IsInf(offered, 1) {
-			caption = fmt.Sprintf("Producers at %.0f MiB/s", offered)
+		stopped := time.Now()
+		behind, err := topics[side].total(ctx, func(p api.PartitionState) int64 { return p.Tier.UploadLagBytes })
+		if err == nil {
+			err = topics[side].await(ctx, func(p api.PartitionState) bool { return p.Tier.UploadLagBytes == 0 })
 		}
-		printHead(caption, "Without uploads", "With uploads")
-		rates.print("MiB/s")
-		p99.print("p99 of a request, ms")
-		brokerCPU.print("Broker CPU per record, µs")
-		fmt.Printf("\nThe store used %.2f µs of CPU time per record. The final upload lag of %.0f MiB ended after %.2f s.\n",
-			measure.Median(storeCPU), measure.Median(lag), measure.Median(drain))
+		perRecord := func(d time.Duration) float64 { return d.Seconds() * 1e6 / float64(r.Records) }
+		rates.add(side, r.BytesPerSecond()/mebibyte)
+		p99.add(side, milliseconds(r.Percentile(0.99)))
+		brokerCPU.add(side, perRecord(measure.ProcessorTime(pid)-broker))
+		if side == 1 {
+			storeCPU = append(storeCPU, perRecord(b.store.processorTime()-store))
+			lag, drain = append(lag, float64(behind)/mebibyte), append(drain, time.Since(stopped).Seconds())
+		}
+		return err
+	})
+	if err != nil {
+		return 0, err
 	}
-	return nil
+	caption := "Producers at full speed"
+	if !math.IsInf(offered, 1) {
+		caption = fmt.Sprintf("Producers at %.0f MiB/s", offered)
+	}
+	printHead(caption, "Without uploads", "With uploads")
+	rates.print("MiB/s")
+	p99.print("p99 of a request, ms")
+	brokerCPU.print("Broker CPU per record, µs")
+	fmt.Printf("\nThe store used %.2f µs of CPU time per record. The final upload lag of %.0f MiB ended after %.2f s.\n",
+		measure.Median(storeCPU), measure.Median(lag), measure.Median(drain))
+	return measure.Median(rates[1]), nil
 }
