@@ -153,12 +153,6 @@ func (t *task) run(ctx context.Context) {
 	}
 }
 
-// endFailure is called when the task has nothing left to do.
-func (t *task) endFailure() {
-	t.failed.Store(nil)
-	t.failingSince.Store(0)
-}
-
 // ledElsewhere reports an error that is normal on a follower: the broker that leads a partition derives from it.
 func ledElsewhere(err error) bool {
 	return errcode.Is(err, errcode.NotLeaderOrFollower) || errcode.Is(err, errcode.FencedLeaderEpoch)
@@ -221,7 +215,8 @@ func (t *task) attempt(ctx context.Context) error {
 			}
 		}
 		if !moved {
-			t.endFailure() // no record may come for long that would end it
+			t.failed.Store(nil) // no record may come for long that would clear it
+			t.failingSince.Store(0)
 			if err := t.awaitMore(ctx, t.next.Load()); err != nil {
 				return err
 			}
@@ -243,7 +238,8 @@ func (t *task) rest(ctx context.Context) error {
 	if err := t.shuffle.trim(ctx); err != nil {
 		return err
 	}
-	t.endFailure()
+	t.failed.Store(nil)
+	t.failingSince.Store(0)
 	t.stopped.Store(!t.finishing() && t.unknown == nil)
 	<-ctx.Done()
 	return ctx.Err()
