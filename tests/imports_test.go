@@ -222,7 +222,7 @@ var layers = map[string][]string{
 }
 
 // kits help tests; nothing that is shipped imports them.
-var kits = []string{"core/broker/internal/brokertest", "core/httpapi/apitest", "core/kafkaapi/internal/kafkatest", "core/record/recordtest", "core/replica/replicatest", "core/statelog/statelogtest", "raftstore/peer/peertest", "raftstore/vfs/vfstest", "sdk/conformance", "sdk/go/wasmilltest", "wasm/wasmtest"}
+var kits = []string{"core/broker/internal/brokertest", "core/httpapi/apitest", "core/kafkaapi/internal/kafkatest", "core/record/recordtest", "core/replica/replicatest", "core/statelog/statelogtest", "raftstore/internal/wakeups", "raftstore/peer/peertest", "raftstore/vfs/vfstest", "sdk/conformance", "sdk/go/wasmilltest", "wasm/wasmtest"}
 
 // inTests is what the tests of a layer may import besides what the layer itself can reach: guests are
 // tried out in the engine that will run them, and groups run over the stores.
@@ -236,6 +236,8 @@ var inTests = map[string][]string{
 
 	"core/internal/lookup": {"core/admission"},                        // likewise
 	"core/derive":          {"core/admission", "core/api", "plugins"}, // windows are tested with the real plugins
+	"raftstore/log":        {"raftstore/internal/wakeups"},
+	"raftstore/vfs":        {"raftstore/internal/wakeups"},
 
 	"core/broker/internal":         append(reachable(layers, "core/broker"), "plugins"), // they start a real broker
 	"core/internal/offline/backup": {"core/httpapi", "sdk/client/go"},
