@@ -3,6 +3,7 @@ package objectstore
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -10,14 +11,18 @@ import (
 )
 
 // withTrailer returns the pieces of a body that has data and then a trailer, and sets the headers for it. The encoding is
-// aws-chunked with one chunk, as the AWS SDK for Go sends it. The library's own encoder copies each byte twice.
-func withTrailer(o *minio.PutObjectPartOptions, data []byte, name, value string) [][]byte {
+// aws-chunked; the library's own encoder copies each byte twice. Stores limit the size of a chunk, so none is larger than
+// the part that tests the store.
+func withTrailer(o *minio.PutObjectPartOptions, data []byte, name, value string) (pieces [][]byte) {
 	o.Sha256Hex = "STREAMING-UNSIGNED-PAYLOAD-TRAILER"
 	o.CustomHeader.Set("X-Amz-Content-Sha256", o.Sha256Hex) // the library omits it without credentials
 	o.CustomHeader.Set("Content-Encoding", "aws-chunked")
 	o.CustomHeader.Set("X-Amz-Decoded-Content-Length", strconv.Itoa(len(data)))
 	o.CustomHeader.Set("X-Amz-Trailer", name)
-	return [][]byte{fmt.Appendf(nil, "%x\r\n", len(data)), data, fmt.Appendf(nil, "\r\n0\r\n%s:%s\r\n\r\n", name, value)}
+	for chunk := range slices.Chunk(data, probeBytes) {
+		pieces = append(pieces, fmt.Appendf(nil, "%x\r\n", len(chunk)), chunk, []byte("\r\n"))
+	}
+	return append(pieces, fmt.Appendf(nil, "0\r\n%s:%s\r\n\r\n", name, value))
 }
 
 // lentBody is a request body whose bytes can be reused after revoke. The transport may still read the body of a failed

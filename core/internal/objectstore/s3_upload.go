@@ -17,8 +17,7 @@ import (
 )
 
 const (
-	// partBytes is the size of the parts of an upload. S3 requires at least 5 MiB and allows 10,000 parts. MinIO accepts a
-	// chunk of at most 16 MiB; see withTrailer.
+	// partBytes is the size of the parts of an upload. S3 requires at least 5 MiB and allows 10,000 parts.
 	partBytes = 8 << 20
 	maxParts  = 10_000
 	// abortWait bounds the removal of the parts of a failed upload.
