@@ -16,9 +16,8 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 )
 
-// measureUploads compares producers on one broker without and with uploads, at full speed, at the speed that uploads
-// allow, and at a low load. Both topics keep the same amount on disk. CPU times include the uploads that finish after the
-// producers have stopped.
+// measureUploads compares producers on one broker without and with uploads, at full speed and at a fixed load. Both
+// topics keep the same amount on disk. CPU times include the uploads that finish after the producers have stopped.
 func (b *tierBench) measureUploads(ctx context.Context) error {
 	c, err := b.start(ctx, 1)
 	if err != nil {
@@ -31,23 +30,22 @@ func (b *tierBench) measureUploads(ctx context.Context) error {
 			return err
 		}
 	}
-	sustained, err := b.compareUploads(ctx, topics, math.Inf(1))
-	if err != nil {
+	if err := b.compareUploads(ctx, topics, math.Inf(1)); err != nil {
 		return err
 	}
-	for _, offered := range []float64{sustained, b.offered} {
-		if _, err := b.compareUploads(ctx, topics, offered); err != nil {
-			return err
-		}
-	}
-	return nil
+	return b.compareUploads(ctx, topics, b.offered)
 }
 
-// compareUploads prints the table for an offered load. It returns the load that producers reached with uploads, in MiB/s.
-func (b *tierBench) compareUploads(ctx context.Context, topics [2]tierTopic, offered float64) (float64, error) {
+// minBacklog is the upload lag from which the CPU time of uploads is measured alone. The lag includes the parts of the
+// current segments that are already uploaded, so it must be much larger than those.
+const minBacklog = 128 * mebibyte
+
+// compareUploads prints the table for an offered load. If every round ends with a backlog, it also compares the CPU time of
+// uploading that backlog, while nothing is written, with the CPU time of the writes.
+func (b *tierBench) compareUploads(ctx context.Context, topics [2]tierTopic, offered float64) error {
 	pid := topics[0].cluster.Brokers[0].Pid()
 	var rates, p99, brokerCPU comparison
-	var storeCPU, lag, drain []float64
+	var storeCPU, uploadCPU, lag, drain []float64
 	err := b.alternate(func(side int) error {
 		syscall.Sync()
 		broker, store := measure.ProcessorTime(pid), b.store.processorTime()
@@ -57,23 +55,27 @@ func (b *tierBench) compareUploads(ctx context.Context, topics [2]tierTopic, off
 		if err != nil {
 			return err
 		}
-		stopped := time.Now()
+		stopped, brokerAtStop := time.Now(), measure.ProcessorTime(pid)
 		behind, err := topics[side].total(ctx, func(p api.PartitionState) int64 { return p.Tier.UploadLagBytes })
 		if err == nil {
 			err = topics[side].await(ctx, func(p api.PartitionState) bool { return p.Tier.UploadLagBytes == 0 })
 		}
+		brokerAtEnd := measure.ProcessorTime(pid)
 		perRecord := func(d time.Duration) float64 { return d.Seconds() * 1e6 / float64(r.Records) }
 		rates.add(side, r.BytesPerSecond()/mebibyte)
 		p99.add(side, milliseconds(r.Percentile(0.99)))
-		brokerCPU.add(side, perRecord(measure.ProcessorTime(pid)-broker))
+		brokerCPU.add(side, perRecord(brokerAtEnd-broker))
 		if side == 1 {
 			storeCPU = append(storeCPU, perRecord(b.store.processorTime()-store))
 			lag, drain = append(lag, float64(behind)/mebibyte), append(drain, time.Since(stopped).Seconds())
 		}
+		if behind >= minBacklog {
+			uploadCPU = append(uploadCPU, perRecord(brokerAtEnd-brokerAtStop)*float64(r.Bytes)/float64(behind))
+		}
 		return err
 	})
 	if err != nil {
-		return 0, err
+		return err
 	}
 	caption := "Producers at full speed"
 	if !math.IsInf(offered, 1) {
@@ -85,5 +87,9 @@ func (b *tierBench) compareUploads(ctx context.Context, topics [2]tierTopic, off
 	brokerCPU.print("Broker CPU per record, µs")
 	fmt.Printf("\nThe store used %.2f µs of CPU time per record. The final upload lag of %.0f MiB ended after %.2f s.\n",
 		measure.Median(storeCPU), measure.Median(lag), measure.Median(drain))
-	return measure.Median(rates[1]), nil
+	if len(uploadCPU) == b.rounds {
+		printHead("The upload of that lag, while nothing is written", "Write", "Upload")
+		comparison{brokerCPU[0], uploadCPU}.print("Broker CPU per record, µs")
+	}
+	return nil
 }

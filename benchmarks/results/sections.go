@@ -22,7 +22,7 @@ const (
 var sections = []section{
 	{
 		name: "replicated", command: jobs + "-warm-limit 150s -brokers 3 -jobs pipeline,keyed",
-		trial: peersTrial, minutes: 15, diskGB: 40,
+		trial: peersTrial, minutes: 15, diskGB: 65,
 	},
 	{
 		name: "stateless", command: jobs + "-warm-limit 150s -jobs pipeline,pipeline-varied,pipeline-avro,pipeline-protobuf,keyed,keyed-synced",
