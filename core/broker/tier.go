@@ -53,6 +53,7 @@ func (a *assembly) openTier() (err error) {
 			return fmt.Errorf("the tier store: %w", err)
 		}
 		options.Objects.SpareProcessor()
+		options.Objects.LogTo(a.logger)
 	}
 	a.tier = tier.NewStore(a.ctx, options)
 	return nil

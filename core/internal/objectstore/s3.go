@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"iter"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/url"
@@ -80,7 +81,10 @@ func NewS3(o S3Options) (*S3, error) {
 	if err != nil {
 		return nil, fmt.Errorf("S3 endpoint %s: %w", endpoint.Host, err)
 	}
-	return &S3{client: client, bucket: bucket, prefix: strings.Trim(path.Clean("/"+prefix), "/"), exactNames: o.ExactNames}, nil
+	return &S3{
+		client: client, bucket: bucket, prefix: strings.Trim(path.Clean("/"+prefix), "/"), exactNames: o.ExactNames,
+		checksums: checksumChoice{logger: slog.New(slog.DiscardHandler)},
+	}, nil
 }
 
 func (s *S3) key(name string) string {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"hash/crc32"
+	"log/slog"
 	"net/http"
 	"sync/atomic"
 
@@ -20,6 +21,14 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // Safe for concurrent use.
 type checksumChoice struct {
 	tried, useCRC atomic.Bool
+	logger        *slog.Logger
+}
+
+// LogTo makes an S3 store log when its uploads fall back to MD5. It must precede the first upload.
+func (s *Store) LogTo(logger *slog.Logger) {
+	if bucket, ok := s.Backend.(*S3); ok {
+		bucket.checksums.logger = logger
+	}
 }
 
 // begin selects the checksum of an upload, and begins it. sample has at least probeBytes.
@@ -32,6 +41,8 @@ func (c *checksumChoice) begin(ctx context.Context, u *multipartUpload, sample [
 	err := u.begin(ctx)
 	if err != nil && tests { // the store is unavailable or refuses access, so the test means nothing
 		c.tried.Store(false)
+	} else if tests && !u.crc {
+		c.logger.Info("S3 uploads use MD5 until a restart, because the store has not passed the test of CRC-32C checksums")
 	}
 	return err
 }
@@ -51,7 +62,9 @@ func verifiesCRC(ctx context.Context, u multipartUpload, part []byte) bool {
 func (c *checksumChoice) complete(ctx context.Context, u *multipartUpload) error {
 	err := u.complete(ctx)
 	if status := statusOf(err); u.crc && status != 0 && status != http.StatusServiceUnavailable && status != http.StatusTooManyRequests {
-		c.useCRC.Store(false)
+		if c.useCRC.Swap(false) {
+			c.logger.Warn("S3 uploads use MD5 until a restart, because the store refused to complete one with CRC-32C checksums", "error", err)
+		}
 	}
 	return err
 }

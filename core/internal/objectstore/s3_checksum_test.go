@@ -3,8 +3,10 @@ package objectstore
 import (
 	"bytes"
 	"cmp"
+	"log/slog"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -54,6 +56,8 @@ func TestUploadsUseCRCOnlyIfTheStoreVerifiesIt(t *testing.T) {
 				return true
 			}}
 			s, data := subject{&Store{Backend: server.start(t, "us-east-1"), Timeout: timeout}, server.openUploads}, content(partBytes+1)
+			var logged strings.Builder
+			s.LogTo(slog.New(slog.NewTextHandler(&logged, nil)))
 			for n := range 2 {
 				if err := s.Upload(t.Context(), "object", bytes.NewReader(data)); (err != nil) != (n < c.failures) {
 					t.Fatalf("upload %d returned %v", n, err)
@@ -63,6 +67,9 @@ func TestUploadsUseCRCOnlyIfTheStoreVerifiesIt(t *testing.T) {
 			}
 			if s.expectOnly(t, "", "object"); crc.Load() != c.crc {
 				t.Errorf("the last part has a CRC: %t", crc.Load())
+			}
+			if n := strings.Count(logged.String(), "uploads use MD5"); n > 1 || (n == 0) != c.crc {
+				t.Errorf("the log has %d lines about MD5:\n%s", n, &logged)
 			}
 		})
 	}
