@@ -57,6 +57,7 @@ type zoned struct {
 	*fixture
 	network                 *peertest.Network
 	leader, follower, third *kafkatest.Node
+	producerID              int64
 }
 
 func idOf(n *kafkatest.Node) int32 { return broker.NodeID(string(peerOf(n))) }
@@ -85,6 +86,10 @@ func startZoned(t *testing.T, o kafkatest.Options) *zoned {
 	must(t, err)
 	replicas := z.replicas()
 	z.leader, z.follower, z.third = replicas[0], replicas[1], replicas[2]
+	replicatest.Await(t, "a producer ID is allocated", func() bool {
+		z.producerID, err = z.node.AllocateProducerID(z.Admin())
+		return err == nil
+	})
 	z.add(0, "k0")
 	return z
 }
@@ -99,14 +104,12 @@ func (z *zoned) replicas() (nodes []*kafkatest.Node) {
 	return nodes
 }
 
-// add writes a record at an offset, unless an earlier attempt has.
-func (z *zoned) add(offset int64, value string) {
+// add writes the record for an offset. The batch is idempotent, because a failed attempt can still take effect.
+func (z *zoned) add(offset int32, value string) {
+	data := sequenced(z.producerID, offset, value)
 	replicatest.Await(z.t, "the record is written", func() bool {
-		end, err := z.leader.ResolveOffset(z.Admin(), "orders", 0, broker.OffsetSpec{At: broker.OffsetLatest})
-		if err == nil && end == offset {
-			_, _ = z.leader.ProduceBatches(z.Admin(), "orders", 0, batch(value)) // the end shows the outcome
-		}
-		return err == nil && end > offset
+		_, err := z.leader.ProduceBatches(z.Admin(), "orders", 0, slices.Clone(data))
+		return err == nil
 	})
 }
 
@@ -134,8 +137,13 @@ func to(n *kafkatest.Node) string { return fmt.Sprint("to ", idOf(n)) }
 // await repeats a fetch until it has the wanted outcome. It must never have a forbidden one.
 func (z *zoned) await(conn *kafkatest.Conn, q *kmsg.FetchRequest, want string, forbidden ...string) {
 	z.t.Helper()
+	last := want
 	replicatest.Await(z.t, want, func() bool {
 		got := z.outcome(kafkatest.Ask[*kmsg.FetchResponse](conn, q))
+		if got != want && got != last {
+			z.t.Logf("fetched %q, waiting for %q", got, want)
+			last = got
+		}
 		if slices.Contains(forbidden, got) {
 			z.t.Fatalf("fetched %q, want %q", got, want)
 		}
