@@ -16,7 +16,7 @@ const (
 	// KnownVersion is the newest that this broker knows. Version 4 also stands for internal topics, and
 	// entries of partitions, that earlier ones would take for something else. Version 6 adds leader epochs to the
 	// state of consumers, and partition snapshots without the aborted transactions that compaction has removed.
-	KnownVersion = MaintenanceVersion
+	KnownVersion = DefaultsVersion
 	// SecurityVersion adds users, tokens, ACLs, quotas, secrets, stage routes and owners of producer ids. It also covers
 	// re-keying derivations, and the groups, transactions and topic settings of Kafka clients.
 	SecurityVersion = 7
@@ -50,6 +50,8 @@ const (
 	ServicesVersion = 19
 	// MaintenanceVersion adds the maintenance mode of brokers, the delayed jobs of queues, and share groups.
 	MaintenanceVersion = 20
+	// DefaultsVersion adds everything that is stored by releases after 0.5.0.
+	DefaultsVersion = 21
 )
 
 // AgreeVersion says that every broker, from now on, knows the commands of a version. The agreed version never

@@ -40,7 +40,8 @@ const (
 	snapshotThirteenth = 13 // from WindowsVersion
 	snapshotFourteenth = 14 // from DeliveryVersion
 	snapshotFifteenth  = 15 // from ServicesVersion
-	snapshotNewest     = 16 // from MaintenanceVersion
+	snapshotSixteenth  = 16 // from MaintenanceVersion
+	snapshotNewest     = 17 // from DefaultsVersion
 	snapshotHeader     = 24
 )
 
@@ -97,7 +98,8 @@ var snapshotSteps = []struct {
 	agreed   int
 	snapshot uint32
 }{
-	{MaintenanceVersion, snapshotNewest},
+	{DefaultsVersion, snapshotNewest},
+	{MaintenanceVersion, snapshotSixteenth},
 	{ServicesVersion, snapshotFifteenth},
 	{DeliveryVersion, snapshotFourteenth},
 	{WindowsVersion, snapshotThirteenth},

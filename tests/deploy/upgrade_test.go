@@ -30,6 +30,7 @@ var releases = []release{
 	{commit: "46a387c", excused: func(err error) bool { return client.IsCode(err, client.CodeUnknown) }},
 	{commit: "31df039f", format: 9, kafka: true},
 	{commit: "2380e8f8", format: 13, kafka: true},
+	{commit: "09cd665b", format: 20, kafka: true},
 }
 
 // TestRollingUpgrade follows the procedure in docs/deployment.md under load. A Kafka producer starts as soon as all

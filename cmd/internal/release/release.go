@@ -8,7 +8,7 @@ import (
 )
 
 // Number is the version that this tree is, or becomes if it ends in "-dev". It must agree with CHANGELOG.md.
-const Number = "0.5.0-dev"
+const Number = "0.6.0-dev"
 
 const (
 	developmentSuffix = "-dev"
