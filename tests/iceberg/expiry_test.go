@@ -64,17 +64,12 @@ func testExpiry(f *fixture) {
 			f.awaitEnd(int64(len(rows)))
 		}
 	}
-	ref := func(kind string) {
-		f.update(fmt.Sprintf(`{"action": "set-snapshot-ref", "ref-name": %q, "type": %[1]q, "snapshot-id": %d}`, kind, f.metadata().Snapshot))
-	}
-	commit(2)
-	ref("branch")
-	commit(2)
+	commit(18) // a merge replaces the first 16 manifests
+	f.update(fmt.Sprintf(`{"action": "set-snapshot-ref", "ref-name": "tag", "type": "tag", "snapshot-id": %d}`, f.metadata().Snapshot))
+	commit(1)
 	check(f.t, f.script.Call(nil, "append", f.table(), -1, false))
 	f.update(`{"action": "remove-properties", "removals": ["commit.manifest-merge.enabled"]}`)
-	commit(3)
-	ref("tag")
-	commit(11) // a merge replaces the first 16 manifests
+	commit(2)
 	keep := func(snapshots int) {
 		f.spec.Iceberg.KeepSnapshots = snapshots
 		f.put()
@@ -84,11 +79,11 @@ func testExpiry(f *fixture) {
 		commit(1)
 	}
 	keep(2)
-	f.awaitSnapshots(1, 2, 5, 8, 19, 20)
+	f.awaitSnapshots(18, 19, 20, 21, 22, 23) // from the tag on
 
-	f.update(`{"action": "remove-snapshot-ref", "ref-name": "tag"}, {"action": "remove-snapshot-ref", "ref-name": "branch"}`)
+	f.update(`{"action": "remove-snapshot-ref", "ref-name": "tag"}`)
 	keep(1)
-	f.awaitSnapshots(5, 21)
+	f.awaitSnapshots(20, 21, 22, 23, 24) // from the other writer's snapshot on
 	f.expect(append(rows, `{"wasmill_offset": -1}`)...)
 	if got := f.metadata().Properties["write.metadata.delete-after-commit.enabled"]; got != "true" {
 		f.t.Errorf("the deletion of old metadata files is %q", got)

@@ -77,23 +77,34 @@ func (e *expiry) remove(ctx context.Context) (more bool, _ error) {
 	return more && err == nil, err
 }
 
-// due returns the snapshots to remove, the oldest first.
+// due returns the snapshots to remove, the oldest first. They are a prefix of the table's history: a snapshot before a
+// gap is no longer an ancestor of main, so other writers take it for rolled back, and delete its live data files.
 func (e *expiry) due(t *catalog.Table, now time.Time) []catalog.Snapshot {
 	if strings.EqualFold(t.Properties["gc.enabled"], "false") {
 		return nil
 	}
 	// The snapshots of earlier releases do not name their source.
 	alone := !hasOtherPosition(t.Properties, e.stream)
-	own := slices.DeleteFunc(slices.Clone(t.Snapshots), func(s catalog.Snapshot) bool {
+	own := func(s catalog.Snapshot) bool {
 		source := s.Summary[sourceKey]
-		return s.Summary["engine-name"] != engineName || source != e.stream && (source != "" || !alone)
-	})
-	slices.SortFunc(own, bySequence)
+		return s.Summary["engine-name"] == engineName && (source == e.stream || source == "" && alone)
+	}
+	history := slices.SortedFunc(slices.Values(t.Snapshots), bySequence)
+	var remaining int64
+	for _, s := range history {
+		if own(s) {
+			remaining++
+		}
+	}
 	keep := max(1, int64(e.table.spec.KeepSnapshots), t.Retention("min-snapshots-to-keep"))
 	age, pinned := max(e.table.spec.SnapshotRetentionMS, t.Retention("max-snapshot-age-ms")), t.Pinned()
-	return slices.DeleteFunc(own[:max(0, int64(len(own))-keep)], func(s catalog.Snapshot) bool {
-		return pinned[s.ID] || age > 0 && now.UnixMilli()-s.TimestampMS < age
-	})
+	for i, s := range history {
+		if !own(s) || remaining <= keep || pinned[s.ID] || age > 0 && now.UnixMilli()-s.TimestampMS < age {
+			return history[:i]
+		}
+		remaining--
+	}
+	return nil
 }
 
 func bySequence(a, b catalog.Snapshot) int { return cmp.Compare(a.Sequence, b.Sequence) }
