@@ -12,7 +12,7 @@ import (
 var userPackages = strings.Fields(`
 	sdk/client/go sdk/go sdk/go/jsonscan sdk/go/wasmilltest core/api core/errcode core/record`)
 
-// serverPackages are importable parts of the server and of its tools. Each release freezes their exported names.
+// serverPackages are importable parts of the server and of its tools. Their names may change.
 var serverPackages = strings.Fields(`
 	core/admission core/api/settings core/broker core/consumergroup core/controller core/coordinator core/datadir
 	core/derive core/dispatch core/flow core/httpapi core/httpapi/apitest core/immutable core/kafkaapi core/metadata core/offline

@@ -1,7 +1,7 @@
 //go:build unix
 
-// Package compat checks that the command line, the HTTP API, the metrics, the module ABI and the SDKs of every release
-// still work. The exported Go API is checked in goapi, and stored data in tests/olddata.
+// Package compat checks that the command line, the HTTP API, the metrics, the module ABI and the SDKs of the last
+// release still work. The exported Go API is checked in goapi, and stored data in tests/olddata.
 package compat
 
 import (
@@ -229,7 +229,7 @@ func TestReleasedSurfaceIsCompatible(t *testing.T) {
 }
 
 func TestSurfaceChangesAreDetected(t *testing.T) {
-	baseline := entries(t, "testdata/31df039f.surface")
+	baseline := entries(t, "testdata/09cd665b.surface")
 	type source struct {
 		text string
 		list func(text string) []string

@@ -16,9 +16,9 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-func mustLoad(t *testing.T, dir string) *module {
+func mustLoad(t *testing.T, dir string, packages ...string) *module {
 	t.Helper()
-	m, err := load(dir)
+	m, err := load(dir, packages...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +80,7 @@ func TestReleasedAPIIsCompatible(t *testing.T) {
 	if err != nil || len(baselines) == 0 {
 		t.Fatalf("no baselines: %v", err)
 	}
-	current := mustLoad(t, "../../..")
+	current := mustLoad(t, "../../..", userPackages...)
 	for _, baseline := range baselines {
 		t.Run(filepath.Base(baseline), func(t *testing.T) {
 			exceptions := strings.TrimSuffix(baseline, ".api") + ".except"
@@ -130,7 +130,7 @@ func example(t *testing.T, p, q string) *module {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	return mustLoad(t, dir)
+	return mustLoad(t, dir, "./...")
 }
 
 func TestBreakingChangesAreDetected(t *testing.T) {

@@ -1,4 +1,4 @@
-// Command goapi prints the exported Go API of the module in a directory, as a baseline for the test in this package:
+// Command goapi prints the API of the user packages in a checkout, as a baseline for the test in this package:
 //
 //	go run . CHECKOUT > testdata/COMMIT.api
 //
@@ -17,7 +17,7 @@ func main() {
 	if len(os.Args) != 2 {
 		log.Fatal("usage: goapi CHECKOUT")
 	}
-	m, err := load(os.Args[1])
+	m, err := load(os.Args[1], userPackages...)
 	if err != nil {
 		log.Fatal(err)
 	}

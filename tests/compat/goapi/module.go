@@ -21,9 +21,14 @@ type module struct {
 	importer types.Importer   // resolves the module's packages and their dependencies
 }
 
-// load compiles the module in dir and reads the export data. The API is the one for Linux on every host.
-func load(dir string) (*module, error) {
-	cmd := exec.Command("go", "list", "-export", "-deps", "-json=ImportPath,Name,Export,DepOnly,Module", "./...")
+// userPackages are the packages that other programs may import, as in tests/public_test.go.
+var userPackages = strings.Fields(`
+	./sdk/client/go ./sdk/go ./sdk/go/jsonscan ./sdk/go/wasmilltest ./core/api ./core/errcode ./core/record`)
+
+// load compiles packages of the module in dir and reads the export data. The API is the one for Linux on every host.
+func load(dir string, packages ...string) (*module, error) {
+	list := []string{"list", "-export", "-deps", "-json=ImportPath,Name,Export,DepOnly,Module"}
+	cmd := exec.Command("go", append(list, packages...)...)
 	cmd.Dir, cmd.Stderr, cmd.Env = dir, os.Stderr, append(os.Environ(), "GOOS=linux")
 	out, err := cmd.Output()
 	if err != nil {
