@@ -138,9 +138,14 @@ func (b *Broker) DeleteModule(ctx context.Context, name string, version int) err
 // DryRun runs a module on given records and returns every verdict. Nothing is written, nor is it seen in the module's log
 // and metrics. Routes are shown whether or not their topics exist, except in a view, which has none.
 func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRunRequest) (*DryRunResult, error) {
-	stage := api.Stage{Module: name, Config: req.Config, DeadLetterTopic: req.DeadLetterTopic, Encode: req.Encode, Tables: req.Tables}
+	stage := api.Stage{Module: name, Config: req.Config, Encode: req.Encode, Tables: req.Tables}
 	if err := b.rules.Stages(ctx, []api.Stage{stage}); err != nil {
 		return nil, err
+	}
+	if req.DeadLetterTopic != "" {
+		if err := b.guard.Allow(ctx, auth.Write, auth.Topic.Named(req.DeadLetterTopic)); err != nil {
+			return nil, err
+		}
 	}
 	if err := b.rules.Destination(ctx, req.Encode, req.Destination()); err != nil {
 		return nil, err

@@ -198,7 +198,7 @@ func (a *assembly) composeAdmin(shares *catalog.GuestShares) {
 	}
 	a.transforms = &admin.Transforms{
 		Peers: a.member.Peers, Meta: a.meta, Catalog: a.catalog, Fresh: a.fresh, Changes: a.changes,
-		Loader:   a.loader,
+		Loader: a.loader, Topics: a.topics,
 		Accounts: &admin.Accounts{Peers: a.member.Peers, Meta: a.meta, Catalog: a.catalog, Fresh: a.fresh, Manager: a.manager},
 	}
 	a.derivations = &admin.Derivations{

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -33,13 +34,18 @@ func (i *Image) ResolveStages(place abi.Place, topic string, stages []Stage) ([]
 			err = Tables{i}.checkStage(place, resolved, out[:n])
 		}
 		if err != nil {
-			e := errcode.From(err)
-			told := errcode.Error{Code: e.Code, Detail: "stage " + strconv.Itoa(n) + ": " + e.Detail, Fields: e.Fields, Cause: e.Cause}
-			return nil, told.With("stage", n)
+			return nil, inStage(n, err)
 		}
 		out[n] = resolved
 	}
 	return out, nil
+}
+
+// inStage adds the index of a stage to an error.
+func inStage(n int, err error) error {
+	e := errcode.From(err)
+	told := errcode.Error{Code: e.Code, Detail: "stage " + strconv.Itoa(n) + ": " + e.Detail, Fields: e.Fields, Cause: e.Cause}
+	return told.With("stage", n)
 }
 
 // ResolvePipeline is ResolveStages for a topic's write pipeline and its candidate, which may be nil. Beside one there may be
@@ -122,10 +128,12 @@ func (i *Image) resolvePolicy(place abi.Place, topic string, s Stage) (abi.OnErr
 	switch {
 	case err != nil:
 		return "", errcode.New(errcode.InvalidPipeline, "%w", err)
-	case policy != abi.OnErrorDeadLetter:
+	case s.DeadLetterTopic == "":
 		return policy, nil
 	case s.DeadLetterTopic == topic:
 		return "", errcode.New(errcode.InvalidPipeline, "the dead-letter topic cannot be %s itself: failed records would pass through the same stage again", topic)
+	case i.topics.Get(s.DeadLetterTopic) == nil && i.views.Get(s.DeadLetterTopic) == nil: // the command may create it
+		return policy, i.checkNewName("dead-letter topic", s.DeadLetterTopic)
 	}
 	return policy, writable(i.mustTopic(s.DeadLetterTopic))
 }
@@ -165,6 +173,12 @@ func (c SetPipeline) apply(next *Image, at time.Time) (Result, error) {
 		return Result{}, err
 	}
 	stages, candidate, err := next.ResolvePipeline(c.Topic, c.Stages, c.Candidate)
+	if err == nil {
+		err = cmp.Or(next.createDeadLetterTopics(c.NewTopics, at), next.requireDeadLetterTopics(stages))
+	}
+	if err == nil && candidate != nil {
+		err = next.requireDeadLetterTopics(candidate.Stages)
+	}
 	if err != nil {
 		return Result{}, err
 	}

@@ -387,7 +387,7 @@ func TestResolveStages(t *testing.T) {
 		{"dead letter without topic", abi.PlaceWrite, Stage{Module: "redact", OnError: abi.OnErrorDeadLetter}, errcode.InvalidPipeline},
 		{"dead letter into itself", abi.PlaceWrite, Stage{Module: "redact", OnError: abi.OnErrorDeadLetter, DeadLetterTopic: "orders"}, errcode.InvalidPipeline},
 		{"dead letter into a view", abi.PlaceWrite, Stage{Module: "redact", OnError: abi.OnErrorDeadLetter, DeadLetterTopic: "orders-view"}, errcode.ViewReadOnly},
-		{"dead letter into nothing", abi.PlaceWrite, Stage{Module: "redact", OnError: abi.OnErrorDeadLetter, DeadLetterTopic: "none"}, errcode.UnknownTopicOrPartition},
+		{"dead letter into an invalid name", abi.PlaceWrite, Stage{Module: "redact", OnError: abi.OnErrorDeadLetter, DeadLetterTopic: "no ne"}, errcode.InvalidTopic},
 		{"dead letter in a view", abi.PlaceView, Stage{Module: "redact", OnError: abi.OnErrorDeadLetter, DeadLetterTopic: "dead"}, errcode.InvalidPipeline},
 		{"topic without dead letter", abi.PlaceWrite, Stage{Module: "redact", DeadLetterTopic: "dead"}, errcode.InvalidPipeline},
 		{"reject in a derivation", abi.PlaceDerivation, Stage{Module: "redact", OnError: abi.OnErrorReject}, errcode.InvalidPipeline},

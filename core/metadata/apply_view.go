@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -92,6 +93,9 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 		return Result{}, err
 	}
 	stages, err := next.ResolveStages(abi.PlaceDerivation, c.Topic, c.Stages)
+	if err == nil {
+		err = cmp.Or(next.createDeadLetterTopics(c.NewTopics, at), next.requireDeadLetterTopics(stages))
+	}
 	if err != nil {
 		return Result{}, err
 	}

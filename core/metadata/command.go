@@ -56,6 +56,8 @@ type SetPipeline struct {
 	AllWrites *bool `json:"all_writes,omitempty"`
 	// Standby permits a linked topic. The pipeline gets its first record after the promotion.
 	Standby bool `json:"standby,omitempty"`
+	// NewTopics are dead-letter topics of the stages, which the command creates unless they exist.
+	NewTopics []CreateTopic `json:"new_topics,omitempty"`
 }
 
 // DeletePipeline removes a topic's write pipeline.
@@ -111,6 +113,8 @@ type PutDerivation struct {
 	Grouping *Grouping `json:"grouping,omitempty"`
 	// Inputs are as in Derivation.
 	Inputs []Input `json:"inputs,omitempty"`
+	// NewTopics are as in SetPipeline.
+	NewTopics []CreateTopic `json:"new_topics,omitempty"`
 }
 
 // AlterDerivation pauses a derivation, resumes it, or lets it begin anew.
@@ -213,7 +217,8 @@ func (c SetPipeline) kind() (string, int) {
 		since(6, secured(c.Stages) || c.Candidate != nil && secured(c.Candidate.Stages)),
 		since(7, decodes(c.Stages) || c.Candidate != nil && decodes(c.Candidate.Stages)), since(8, c.AllWrites != nil),
 		since(9, needsTableVersion(c.Stages) || c.Candidate != nil && needsTableVersion(c.Candidate.Stages)),
-		since(10, prunes(c.Stages) || c.Candidate != nil && prunes(c.Candidate.Stages)), since(11, c.Standby))
+		since(10, prunes(c.Stages) || c.Candidate != nil && prunes(c.Candidate.Stages)), since(11, c.Standby),
+		since(12, len(c.NewTopics) > 0))
 }
 func (c DeletePipeline) kind() (string, int) { return "delete_pipeline", since(2, c.Retire) }
 func (c PutView) kind() (string, int) {
@@ -246,7 +251,7 @@ func (c PutDerivation) kind() (string, int) {
 		since(9, c.IdleTimeoutMS != 0 || c.DefaultIdleTimeoutMS != 0 || len(c.Stateful) > 0 || pausesOrIdentifies(c.Stages)),
 		since(10, needsTableVersion(c.Stages)),
 		since(11, c.Grouping != nil || prunes(c.Stages) || slices.ContainsFunc(c.Stages, func(s Stage) bool { return s.KeepsKeys })),
-		since(12, len(c.Inputs) > 0), since(13, len(c.Restart) > 0))
+		since(12, len(c.Inputs) > 0), since(13, len(c.Restart) > 0), since(14, len(c.NewTopics) > 0 || keepsLateRecords(c.Stages)))
 }
 func (c AlterDerivation) kind() (string, int) {
 	return "alter_derivation", max(since(2, c.Grouping != nil || c.Skip != nil), since(3, c.Skip != nil && c.Skip.Topic != ""))

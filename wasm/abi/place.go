@@ -62,11 +62,9 @@ func (p Place) Policy(onError OnError, deadLetterTopic string) (OnError, error) 
 		return "", fmt.Errorf("on_error %q is not allowed in a %s pipeline; allowed values are %q", clip(string(onError)), p, policies[p])
 	}
 	switch {
-	case onError != OnErrorDeadLetter && deadLetterTopic != "":
+	case onError != OnErrorDeadLetter && deadLetterTopic != "" && p != PlaceDerivation: // there, it also gets late records
 		return "", fmt.Errorf("it has a dead_letter_topic, but on_error is %s, not dead_letter", onError)
-	case onError != OnErrorDeadLetter:
-		return onError, nil
-	case deadLetterTopic == "":
+	case onError == OnErrorDeadLetter && deadLetterTopic == "":
 		return "", fmt.Errorf("on_error is dead_letter, but no dead_letter_topic is named")
 	}
 	return onError, nil

@@ -260,7 +260,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 	if err != nil {
 		return nil, err
 	}
-	if fault := abi.NameFault(s.DeadLetterTopic); policy == abi.OnErrorDeadLetter && fault != "" {
+	if fault := abi.NameFault(s.DeadLetterTopic); s.DeadLetterTopic != "" && fault != "" {
 		return nil, fmt.Errorf("dead-letter topic %q: %s", s.DeadLetterTopic, fault)
 	}
 	m, err := load(ctx, e, source, s.Hash)
@@ -359,7 +359,7 @@ func (p *Pipeline) StageName(i int) string {
 func (p *Pipeline) DeadLetterTopics() []string {
 	var topics []string
 	for _, s := range p.stages {
-		if s.policy == abi.OnErrorDeadLetter {
+		if s.dead != "" {
 			topics = append(topics, s.dead)
 		}
 	}

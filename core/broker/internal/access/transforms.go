@@ -25,11 +25,12 @@ func (t Transforms) Pipeline(ctx context.Context, topic string, spec api.Pipelin
 	if err := t.Allow(ctx, auth.Read, auth.Topic.Named(topic)); err != nil {
 		return spec, err
 	}
-	if spec.Stages, err = t.routingStages(ctx, spec.Stages); err != nil || spec.Candidate == nil {
+	own := metadata.DefaultDeadLetterTopic(abi.PlaceWrite, topic)
+	if spec.Stages, err = t.routingStages(ctx, spec.Stages, own); err != nil || spec.Candidate == nil {
 		return spec, err
 	}
 	spec.Candidate = new(*spec.Candidate)
-	spec.Candidate.Stages, err = t.routingStages(ctx, spec.Candidate.Stages)
+	spec.Candidate.Stages, err = t.routingStages(ctx, spec.Candidate.Stages, own)
 	return spec, err
 }
 
@@ -61,7 +62,7 @@ func (t Transforms) Derivation(ctx context.Context, name string, spec api.Deriva
 	if err := t.copy(ctx, spec.Sources(), spec.Output); err != nil {
 		return spec, err
 	}
-	spec.Stages, err = t.routingStages(ctx, spec.Stages)
+	spec.Stages, err = t.routingStages(ctx, spec.Stages, metadata.DefaultDeadLetterTopic(abi.PlaceDerivation, name))
 	return spec, err
 }
 
@@ -101,7 +102,7 @@ func (t Transforms) copy(ctx context.Context, from []string, to string) error {
 	return t.Allow(ctx, auth.Write, auth.Topic.Named(to))
 }
 
-// Stages authorizes the modules, secrets, tables and dead-letter topics of stages.
+// Stages authorizes the modules, secrets and tables of stages.
 func (t Transforms) Stages(ctx context.Context, stages []api.Stage) error {
 	if t.Off() {
 		return nil
@@ -124,14 +125,24 @@ func (t Transforms) Stages(ctx context.Context, stages []api.Stage) error {
 		if err := t.Tables(ctx, s.Tables); err != nil {
 			return err
 		}
-		if s.DeadLetterTopic == "" {
-			continue
-		}
-		if err := t.Allow(ctx, auth.Write, auth.Topic.Named(s.DeadLetterTopic)); err != nil {
+	}
+	return nil
+}
+
+// DeadLetterTopic authorizes the writing of dead letters to a topic, and its creation if it does not exist.
+func (t Transforms) DeadLetterTopic(ctx context.Context, name string) error {
+	if err := t.Allow(ctx, auth.Write, auth.Topic.Named(name)); err != nil || t.Off() {
+		return err
+	}
+	if t.Image().Topic(name) == nil {
+		if err := t.Refresh(ctx); err != nil { // it may be new
 			return err
 		}
 	}
-	return nil
+	if t.Image().Topic(name) != nil {
+		return nil
+	}
+	return t.Allow(ctx, auth.Create, auth.Topic.Named(name))
 }
 
 // Tables authorizes the lookup tables of a stage.
@@ -161,12 +172,18 @@ func (t Transforms) Destination(ctx context.Context, encode, topic string) error
 }
 
 // routingStages is Stages for stages that can route. Those without routes get the topics that the caller may write.
-func (t Transforms) routingStages(ctx context.Context, stages []api.Stage) (_ []api.Stage, err error) {
+// own is the default dead-letter topic of the resource, which needs no permission.
+func (t Transforms) routingStages(ctx context.Context, stages []api.Stage, own string) (_ []api.Stage, err error) {
 	if err := t.Stages(ctx, stages); err != nil || t.Off() {
 		return stages, err
 	}
 	stages = slices.Clone(stages)
 	for n, s := range stages {
+		if s.DeadLetterTopic != "" && s.DeadLetterTopic != own {
+			if err := t.DeadLetterTopic(ctx, s.DeadLetterTopic); err != nil {
+				return nil, err
+			}
+		}
 		if s.Routes == nil {
 			if stages[n].Routes, err = t.defaultRoutes(ctx, s.Module); err != nil {
 				return nil, err

@@ -85,6 +85,7 @@ func (svc *Derivations) DerivationCommand(
 		return command, err
 	}
 	stages := shape.StoredStages(spec.Stages)
+	fillDefaults(abi.PlaceDerivation, name, stages)
 	command = metadata.PutDerivation{
 		Name: name, Topic: spec.Topic, Output: spec.Output, StartFrom: spec.StartFrom, Stages: stages,
 		Expected: expected, Retire: true, IdleTimeoutMS: spec.IdleTimeoutMS, Inputs: shape.StoredInputs(spec.Inputs),
@@ -96,6 +97,9 @@ func (svc *Derivations) DerivationCommand(
 		Name: command.Topic, Place: abi.PlaceDerivation, Topic: command.Topic, Output: spec.Output, Stages: stages, Inputs: command.Inputs,
 	}
 	if err := svc.Transforms.checkStages(ctx, trial); err != nil {
+		return command, err
+	}
+	if command.NewTopics, err = svc.Topics.missingDeadLetterTopics(svc.Transforms.Loader.Image(), command.Topic, stages); err != nil {
 		return command, err
 	}
 	svc.Changes.SkipLostVersions(ctx)

@@ -63,9 +63,11 @@ func trialSpec(stage api.Stage, req *DryRunRequest) (TrialSpec, error) {
 	stage.Config, stage.OnError, stage.DeadLetterTopic = req.Config, req.OnError, req.DeadLetterTopic
 	stage.Limits, stage.Decode, stage.Tables = req.Limits, req.Decode, req.Tables
 	stage.Encode, stage.SchemaID = req.Encode, req.SchemaID
+	stages := shape.StoredStages([]api.Stage{stage})
+	fillDefaults(place, req.Topic, stages)
 	spec := TrialSpec{
 		Name: "dry-run of " + stage.Module, Place: place, Topic: req.Topic, Output: req.Destination(),
-		Stage: shape.StoredStages([]api.Stage{stage})[0], First: position.first, Last: position.last,
+		Stage: stages[0], First: position.first, Last: position.last,
 	}
 	return spec, nil
 }
@@ -117,7 +119,7 @@ func (svc *Modules) addVerdicts(to *DryRunResult, trial *Trial, result *pipeline
 		to.Verdicts = append(to.Verdicts, v)
 	}
 	for _, e := range result.Routed {
-		if svc.IsMissing(e.Topic) && !slices.Contains(to.MissingTopics, e.Topic) {
+		if e.Topic != trial.Stage.DeadLetterTopic && svc.IsMissing(e.Topic) && !slices.Contains(to.MissingTopics, e.Topic) {
 			to.MissingTopics = append(to.MissingTopics, e.Topic)
 		}
 	}

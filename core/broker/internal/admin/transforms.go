@@ -25,6 +25,7 @@ type Transforms struct {
 	Fresh   *reconcile.Freshness
 	Changes *reconcile.Proposer
 	Loader  *transform.Loader
+	Topics  *Topics
 
 	Accounts *Accounts
 }
@@ -49,17 +50,23 @@ func (svc *Transforms) SetPipeline(ctx context.Context, topicName string, spec a
 // PipelineCommand checks a pipeline, and returns the command that sets it.
 func (svc *Transforms) PipelineCommand(
 	ctx context.Context, topicName string, spec api.PipelineSpec, expected *uint64,
-) (c metadata.SetPipeline, _ error) {
+) (c metadata.SetPipeline, err error) {
 	stages, candidate := shape.StoredStages(spec.Stages), shape.StoredCandidate(spec.Candidate)
+	fillDefaults(abi.PlaceWrite, topicName, stages)
+	var tried []metadata.Stage
+	if candidate != nil {
+		tried = candidate.Stages
+		fillDefaults(abi.PlaceWrite, topicName, tried)
+	}
 	proposed := metadata.Revision{Stages: stages, Candidate: candidate}
 	if err := svc.checkStages(ctx, catalog.WriteSpec(topicName, proposed)); err != nil {
 		return c, err
 	}
 	svc.Changes.SkipLostVersions(ctx)
 	svc.Changes.AgreeIfKnown(ctx, metadata.TableVersion) // for transform.Plan.Named
-	svc.agreeOnJoins(ctx, stages)
-	if candidate != nil {
-		svc.agreeOnJoins(ctx, candidate.Stages)
+	svc.agreeOnJoins(ctx, slices.Concat(stages, tried))
+	if c.NewTopics, err = svc.Topics.missingDeadLetterTopics(svc.Loader.Image(), topicName, slices.Concat(stages, tried)); err != nil {
+		return c, err
 	}
 	if all := spec.AllWrites; all != nil && !*all && svc.Meta.Image().AgreedVersion() < metadata.StateVersion {
 		spec.AllWrites = nil // no pipeline has the option, and older brokers could not read the command
@@ -67,7 +74,7 @@ func (svc *Transforms) PipelineCommand(
 	t := svc.Meta.Image().Topic(topicName)
 	return metadata.SetPipeline{
 		Topic: topicName, Stages: stages, Expected: expected, Retire: true, Candidate: candidate, AllWrites: spec.AllWrites,
-		Standby: t != nil && t.Link != nil,
+		Standby: t != nil && t.Link != nil, NewTopics: c.NewTopics,
 	}, nil
 }
 

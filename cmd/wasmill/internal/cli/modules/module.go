@@ -285,11 +285,6 @@ func dryRunFlags(cmd *cobra.Command, in *client.DryRun) {
 
 // dryRun runs a module on records and shows the result; alone says that the broker is there for this alone, and has no topics.
 func (a commands) dryRun(ctx context.Context, c *client.Client, m client.Module, in client.DryRun, alone bool) error {
-	if alone && in.DeadLetterTopic != "" {
-		if _, err := c.CreateTopic(ctx, client.TopicSpec{Name: in.DeadLetterTopic}); err != nil {
-			return err
-		}
-	}
 	res, err := c.DryRunModule(ctx, m.Name, m.Version, in)
 	if err != nil {
 		return err

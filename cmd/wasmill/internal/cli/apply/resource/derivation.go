@@ -98,7 +98,7 @@ func (d *Derivation) Load(r *Report) {
 			d.Inputs[i].Key = ""
 		}
 	}
-	d.Stages.load(r, abi.PlaceDerivation)
+	d.Stages.load(r, abi.PlaceDerivation, d.Name)
 }
 
 // Needs implements Resource.

@@ -54,7 +54,7 @@ func (l *Pipeline) Key() string { return l.Topic }
 func (l *Pipeline) stages() Stages { return l.Stages }
 
 // Load implements Resource.
-func (l *Pipeline) Load(r *Report) { l.Stages.load(r, abi.PlaceWrite) }
+func (l *Pipeline) Load(r *Report) { l.Stages.load(r, abi.PlaceWrite, l.Topic) }
 
 // Needs implements Resource.
 func (l *Pipeline) Needs() []Need {

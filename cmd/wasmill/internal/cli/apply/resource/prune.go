@@ -36,13 +36,16 @@ func (s *Setup) Prunes(ctx context.Context, ref Ref, live Resource) (bool, error
 	}
 	switch ref.Kind {
 	case KindTopic:
+		if s.declaresStage(func(stage Stage) bool { return stage.DeadLetterTopic == ref.Name || stage.ownTopic == ref.Name }) {
+			return false, nil
+		}
 		if t := live.(*Topic); t.link != "" || t.promotedFrom == 0 {
 			return t.link == "", nil
 		}
 		declared, err := s.declaresLink(ctx, live.(*Topic).promotedFrom)
 		return !declared, err
-	case KindModule:
-		return !s.namesBuiltin(ref.Name), nil
+	case KindModule: // a built-in plugin needs no declaration
+		return !isBuiltin(ref.Name) || !s.declaresStage(func(stage Stage) bool { return stage.Module == ref.Name }), nil
 	case KindSchema:
 		kept, err := s.findKeptSubjects(ctx)
 		return !kept[ref.Name] && !s.ImportsSchemas(), err
@@ -61,10 +64,10 @@ func (s *Setup) declaresLink(ctx context.Context, id uint64) (bool, error) {
 	return false, err
 }
 
-// namesBuiltin reports whether a declared stage uses a built-in plugin that needs no declaration.
-func (s *Setup) namesBuiltin(module string) bool {
+// declaresStage reports whether a declared resource has a stage that matches.
+func (s *Setup) declaresStage(matches func(Stage) bool) bool {
 	for _, r := range s.Declared {
-		if r, ok := r.(staged); ok && isBuiltin(module) && slices.Contains(r.stages().modules(), module) {
+		if r, ok := r.(staged); ok && slices.ContainsFunc(r.stages(), matches) {
 			return true
 		}
 	}

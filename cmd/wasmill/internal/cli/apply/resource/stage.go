@@ -20,6 +20,8 @@ type Stage struct {
 
 	code   *Code
 	schema *Schema // with which a declared stage encodes
+	// ownTopic is the default dead-letter topic of a declared stage.
+	ownTopic string
 }
 
 // Stages are the stages of a pipeline, view or derivation.
@@ -33,8 +35,8 @@ func sortedSet(list []string) []string {
 	return slices.Compact(list)
 }
 
-// load gives the stages the form in which the broker stores them.
-func (stages Stages) load(r *Report, place abi.Place) {
+// load gives the stages the form in which the broker stores them. owner is the name of their resource.
+func (stages Stages) load(r *Report, place abi.Place, owner string) {
 	if len(stages) == 0 || len(stages) > api.MaxStages {
 		r.Problem("stages", "specify 1 to %d stages", api.MaxStages)
 	}
@@ -50,7 +52,9 @@ func (stages Stages) load(r *Report, place abi.Place) {
 			r.Problem(stagePath(i, "version"), "version %d contradicts %s; remove one of them", s.Version, s.Module)
 		}
 		s.Module, s.Version = name, cmp.Or(version, s.Version)
-		if policy, err := place.Policy(abi.OnError(s.OnError), s.DeadLetterTopic); err != nil {
+		policy, topic := metadata.DefaultPolicy(place, owner, abi.OnError(s.OnError), s.DeadLetterTopic)
+		s.DeadLetterTopic, s.ownTopic = topic, metadata.DefaultDeadLetterTopic(place, owner)
+		if policy, err := place.Policy(policy, topic); err != nil {
 			r.Problem(stagePath(i, "on_error"), "%v", err)
 		} else {
 			s.OnError = string(policy)
@@ -111,8 +115,8 @@ func (stages Stages) needs() (needs []Need) {
 		for _, table := range s.Tables {
 			needs = append(needs, topicNeeds(table, s.tablePath(i), false)...)
 		}
-		if s.DeadLetterTopic != "" {
-			needs = append(needs, topicNeeds(s.DeadLetterTopic, stagePath(i, "dead_letter_topic"), false)...)
+		if declared := s.ownTopic != ""; s.DeadLetterTopic != "" { // the broker creates the topic of a declared stage
+			needs = append(needs, topicNeeds(s.DeadLetterTopic, stagePath(i, "dead_letter_topic"), declared)...)
 		}
 		// Only the module knows where it routes. These are the likely destinations.
 		for _, name := range sortedSet(append(stringsIn(generic(s.Config)), s.Routes...)) {
@@ -234,7 +238,7 @@ func (stages Stages) export(ctx context.Context, e *Exporting, place abi.Place, 
 		if s.inlineSecret() != "" {
 			e.Notes = append(e.Notes, "the files contain a secret: "+s.inlineSecretWarning())
 		}
-		if policy, _ := place.Policy("", ""); s.OnError == string(policy) {
+		if policy, _ := place.Policy("", ""); s.OnError == string(policy) && s.DeadLetterTopic == "" {
 			s.OnError = ""
 		}
 		if s.SchemaID = 0; slices.Equal(s.Tables, configuredTables(s.Config)) {

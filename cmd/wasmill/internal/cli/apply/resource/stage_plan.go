@@ -114,7 +114,7 @@ func (s *Stage) requirePermissions(p *Planning) {
 		p.require("read", "topic", table)
 	}
 	for _, topic := range append(slices.Clone(s.Routes), s.DeadLetterTopic) {
-		if topic != "" && !strings.HasSuffix(topic, "*") {
+		if topic != "" && topic != s.ownTopic && !strings.HasSuffix(topic, "*") {
 			p.require("write", "topic", topic)
 		}
 	}
@@ -132,6 +132,9 @@ func (s Stage) compare(ctx context.Context, p *Planning, path string, live Stage
 	}
 	if s.ID == "" {
 		s.ID = live.ID
+	}
+	if s.DeadLetterTopic == "" && live.DeadLetterTopic == s.ownTopic { // for late records
+		s.DeadLetterTopic = s.ownTopic
 	}
 	type content struct {
 		api.Stage

@@ -41,7 +41,7 @@ func (v *View) stages() Stages { return v.Stages }
 // Load implements Resource.
 func (v *View) Load(r *Report) {
 	r.checkName("name", KindView, v.Name)
-	v.Stages.load(r, abi.PlaceView)
+	v.Stages.load(r, abi.PlaceView, v.Name)
 }
 
 // Needs implements Resource.

@@ -1,0 +1,46 @@
+package admin
+
+import (
+	"slices"
+
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/placement"
+	"github.com/wasmill/wasmill/wasm/abi"
+)
+
+// fillDefaults completes the on_error and the dead-letter topic of stages, in place. name is that of the derivation or view, or
+// of the write pipeline's topic.
+func fillDefaults(place abi.Place, name string, stages []metadata.Stage) {
+	for i := range stages {
+		s := &stages[i]
+		s.OnError, s.DeadLetterTopic = metadata.DefaultPolicy(place, name, s.OnError, s.DeadLetterTopic)
+	}
+}
+
+// missingDeadLetterTopics returns the commands that create the dead-letter topics of stages which read source.
+func (svc *Topics) missingDeadLetterTopics(
+	image *metadata.Image, source string, stages []metadata.Stage,
+) (missing []metadata.CreateTopic, _ error) {
+	from := image.Topic(source)
+	if from == nil {
+		return nil, nil // the proposal reports it
+	}
+	for _, s := range stages {
+		name := s.DeadLetterTopic
+		if name == "" || image.Topic(name) != nil || slices.ContainsFunc(missing, func(c metadata.CreateTopic) bool { return c.Name == name }) {
+			continue
+		}
+		if err := catalog.RefuseInternal(name); err != nil {
+			return nil, err
+		}
+		c := metadata.DeadLetterTopicFor(name, from)
+		c.Replication = max(min(c.Replication, Accepting(image)), svc.MinReplication.Default(image))
+		c.Replicas = placement.Places(image, svc.Directory.Unavailable(), nil, 1, c.Replication)
+		if err := svc.MinReplication.Check(image, c); err != nil {
+			return nil, err
+		}
+		missing = append(missing, c)
+	}
+	return missing, nil
+}
