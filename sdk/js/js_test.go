@@ -67,7 +67,6 @@ func TestErrorsSayWhere(t *testing.T) {
 		{"out.reject('x', 'y')", "RangeError: reject(code, message)"},
 		{"out.keepValue(() => 1)", "TypeError: a part of a record is"},
 		{"out.emit({headers: ['a']})", "TypeError: headers is a list of [name, value]"},
-		{"return Promise.resolve(1)", "the function is async or returns a promise"},
 	}
 	script := "const cases = [\n"
 	for _, c := range cases {
@@ -103,6 +102,7 @@ func TestRefusedScripts(t *testing.T) {
 		"no transform":  {"export const a = 1", `no "export function transform(record, out)"`},
 		"fields":        {"export const fields = ['keys']; export function transform() {}", "export const fields: a list of"},
 		"configuration": {"export function init(c) { throw new Error('needs ' + c.a) } export function transform() {}", "Error: needs 5 at init (my.js:1:"},
+		"endless wait":  {"await new Promise(() => {}); export function transform() {}", "a promise never settled"},
 		"top level":     {"await Promise.reject(new Error('no'))", "Error: no"},
 	} {
 		t.Run(name, func(t *testing.T) {

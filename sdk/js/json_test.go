@@ -252,17 +252,12 @@ func TestJSONFastPaths(t *testing.T) {
 	}
 }
 
-// TestJSONIsFreed leaves 3 MiB of memory, and takes 6 MiB through each way in which the fast paths finish or give up.
+// TestJSONIsFreed leaves 3 of the 64 MiB of memory, and takes 6 MiB through each way in which the fast paths finish or give up.
 // The count shows that the instance was not replaced.
 func TestJSONIsFreed(t *testing.T) {
 	const rounds = 96
 	g, err := conformance.Load(t, module(t, `
-		const ballast = [];
-		try {
-			for (;;) ballast.push(new Uint8Array(1 << 20));
-		} catch {
-			ballast.length -= 3;
-		}
+		const ballast = new Uint8Array(60 << 20);
 		let count = 0;
 		export function transform(record, out) {
 			const wide = Array.from({length: 70}, (_, i) => '"' + i + '":1').join();

@@ -39,10 +39,11 @@ declare namespace wasmill {
     value?: Data;
     /** Replaces all headers. */
     headers?: Iterable<readonly [name: string, value: Data]> | { [name: string]: Data | undefined };
-    timestamp?: number;
+    /** Unix milliseconds. */
+    timestamp?: number | Date;
   }
 
-  /** A record is dropped unless the transform calls one of these methods. */
+  /** To drop a record, call none of these methods and return nothing. */
   interface Output {
     keep(): void;
     keepValue(value: Data): void;

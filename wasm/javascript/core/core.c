@@ -9,6 +9,7 @@
 #include "json.h"
 #include "numbers.h"
 #include "quickjs.h"
+#include "stop.h"
 #include "wasmill.h"
 #include "web.h"
 
@@ -20,6 +21,7 @@ enum { STACK_BYTES = 448 << 10 }; /* of the 512 KiB that build.sh links */
 static JSRuntime *runtime;
 static JSContext *js;
 static JSValue exports, transform, record, out;
+static JSClassID plain_class; /* of {} */
 static uint32_t fields = WM_ALL;
 static const char *file; /* the script's name */
 static wm_bytes script;
@@ -76,11 +78,16 @@ static const char *exception(void) {
     return message;
 }
 
-/* stop ends the instance. The broker shows what is on standard error as the reason. */
-_Noreturn static void stop(const char *why) {
-    fprintf(stderr, "%s\n", why);
-    __builtin_trap();
+_Noreturn void stop(const char *why) { wm_abort(why); }
+
+/* call_source calls a function that is written in JavaScript. The first call compiles it into *function. */
+static JSValue call_source(JSValue *function, const char *source, JSValueConst argument) {
+    if (!JS_IsObject(*function)) *function = JS_Eval(js, source, strlen(source), "<engine>", JS_EVAL_TYPE_GLOBAL);
+    return JS_IsException(*function) ? JS_EXCEPTION : JS_Call(js, *function, JS_UNDEFINED, 1, &argument);
 }
+
+#include "arguments.h"
+#include "promises.h"
 
 /* ---- record --------------------------------------------------------------------------- */
 
@@ -121,8 +128,8 @@ static JSValue get_bytes(JSContext *ctx, JSValueConst this, int which) {
 }
 
 static JSValue record_json(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv) {
-    (void)argc, (void)argv;
     if (current == NULL) return gone();
+    if (too_many(&argc, argv, 0, "record.json(), or JSON.parse(record.value, reviver)")) return JS_EXCEPTION;
     if (wm_is_null(current->value)) return JS_NULL;
     /* The parser wants a zero byte behind the text, and the broker wrote something else there. */
     char *copy = wm_alloc(current->value.len + 1);
@@ -150,10 +157,12 @@ static JSValue get_headers(JSContext *ctx, JSValueConst this) {
 }
 
 static JSValue record_header(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv, int as_bytes) {
-    (void)this, (void)argc;
+    (void)this;
     wm_bytes name, value;
     if (current == NULL) return gone();
-    if (!text_of(argv[0], &name)) return JS_EXCEPTION;
+    if (too_many(&argc, argv, 1, "record.header(name), or out.emit({headers}) to set a header") ||
+        !string_of(argv[0], "the name of a header", &name))
+        return JS_EXCEPTION;
     if (!wm_header(current, name, &value)) return JS_UNDEFINED;
     return as_bytes && !wm_is_null(value) ? JS_NewUint8ArrayCopy(ctx, value.ptr, value.len) : header_text(value);
 }
@@ -229,6 +238,8 @@ static bool bytes_of(JSValueConst v, wm_bytes *b) {
         return true;
     }
     if (JS_IsString(v)) return original_or_text(v, b);
+    const char *opaque = opaque_kind(v);
+    if (opaque != NULL) return JS_ThrowTypeError(js, "cannot store %s", opaque), false;
     /* Other typed arrays stay JSON: released scripts have written records and state keys in that form. */
     int type = JS_GetTypedArrayType(v);
     if (type == JS_TYPED_ARRAY_UINT8 || (type < 0 && buffer_is_binary(v))) return copy_binary(v, b);
@@ -245,50 +256,47 @@ static bool bytes_of(JSValueConst v, wm_bytes *b) {
     return ok;
 }
 
-static JSValue out_keep(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv) {
-    (void)this, (void)ctx, (void)argc, (void)argv;
+static JSValue out_keep(JSContext *, JSValueConst, int argc, JSValueConst *argv) {
     if (current == NULL) return gone();
+    if (too_many(&argc, argv, 0, "out.keep(), or out.keepValue(value) to change the value")) return JS_EXCEPTION;
     wm_keep(decisions);
     return JS_UNDEFINED;
 }
 
-static JSValue out_keep_value(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv) {
+static JSValue out_keep_value(JSContext *, JSValueConst, int argc, JSValueConst *argv) {
     wm_bytes value;
-    (void)this, (void)ctx, (void)argc;
     if (current == NULL) return gone();
-    if (!bytes_of(argv[0], &value)) return JS_EXCEPTION;
+    if (too_many(&argc, argv, 1, "out.keepValue(value), or out.emit({key, value})") || !bytes_of(argv[0], &value))
+        return JS_EXCEPTION;
     wm_keep_value(decisions, value);
     return JS_UNDEFINED;
 }
 
-static JSValue out_reject(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv) {
+static JSValue out_reject(JSContext *, JSValueConst, int argc, JSValueConst *argv) {
     int64_t code;
     wm_bytes message;
-    (void)this, (void)argc;
     if (current == NULL) return gone();
-    if (JS_ToInt64(ctx, &code, argv[0]) < 0 || !text_of(argv[1], &message)) return JS_EXCEPTION;
-    if (!JS_IsNumber(argv[0]) || code < 0 || code > UINT16_MAX)
-        return JS_ThrowRangeError(ctx, "reject(code, message): the code is a number from 0 to 65535");
+    if (too_many(&argc, argv, 2, "out.reject(code, message)") ||
+        !integer_of(argv[0], "reject(code, message): the code", 0, UINT16_MAX, &code) ||
+        !(JS_IsError(argv[1]) ? text_of(argv[1], &message) : string_of(argv[1], "reject(code, message): the message", &message)))
+        return JS_EXCEPTION;
     wm_reject(decisions, (uint16_t)code, message);
     return JS_UNDEFINED;
 }
 
-/* partition_of reads an optional partition; a negative one stays for "the key decides". */
+/* partition_of reads an optional partition. It is -1 if the key selects the partition. */
 static bool partition_of(JSValueConst v, int64_t *partition) {
     *partition = -1;
-    if (JS_IsUndefined(v)) return true;
-    if (JS_ToInt64(js, partition, v) < 0) return false;
-    if (*partition >= 0 && *partition <= INT32_MAX) return true;
-    JS_ThrowRangeError(js, "a partition is a number from 0 on");
-    return false;
+    return JS_IsUndefined(v) || integer_of(v, "a partition", 0, INT32_MAX, partition);
 }
 
-static JSValue out_route(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv) {
+static JSValue out_route(JSContext *, JSValueConst, int argc, JSValueConst *argv) {
     wm_bytes topic;
     int64_t partition;
-    (void)this, (void)ctx;
     if (current == NULL) return gone();
-    if (!text_of(argv[0], &topic) || !partition_of(argc > 1 ? argv[1] : JS_UNDEFINED, &partition)) return JS_EXCEPTION;
+    if (too_many(&argc, argv, 2, "out.route(topic, partition), or out.emit({topic, value})") ||
+        !string_of(argv[0], "a topic", &topic) || !partition_of(argc > 1 ? argv[1] : JS_UNDEFINED, &partition))
+        return JS_EXCEPTION;
     if (partition < 0)
         wm_route(decisions, topic);
     else
@@ -296,10 +304,34 @@ static JSValue out_route(JSContext *ctx, JSValueConst this, int argc, JSValueCon
     return JS_UNDEFINED;
 }
 
-/* emit_part reads a key or value; what the script does not give is inherited. */
-static bool emit_part(JSValueConst from, const char *name, bool *inherit, wm_bytes *b) {
-    JSValue v = JS_GetPropertyStr(js, from, name);
+/* The properties of the argument of emit. */
+enum { EMIT_KEY, EMIT_VALUE, EMIT_HEADERS, EMIT_TOPIC, EMIT_PARTITION, EMIT_TIMESTAMP, EMIT_PROPERTIES };
+static const char *const emit_names[] = {"key", "value", "headers", "topic", "partition", "timestamp"};
+static JSAtom emit_atoms[EMIT_PROPERTIES];
+
+/* check_emission refuses anything but an object with those properties. emit(order) would otherwise store the input. */
+static bool check_emission(JSValueConst v) {
+    JSPropertyEnum *names;
+    uint32_t n;
+    if (JS_GetClassID(v) != plain_class && !JS_IsProxy(v))
+        return JS_ThrowTypeError(js, "emit takes an object, such as {topic: \"other\", value: \"text\"}"), false;
+    if (JS_GetOwnPropertyNames(js, &names, &n, v, JS_GPN_STRING_MASK | JS_GPN_ENUM_ONLY) < 0) return false;
+    uint32_t known = 0;
+    for (uint32_t i = 0; i < n; i++)
+        for (int p = 0; p < EMIT_PROPERTIES; p++) known += names[i].atom == emit_atoms[p];
+    JS_FreePropertyEnum(js, names, n);
+    /* The message omits the name, which may come from a record: errors reach dead-letter headers. */
+    if (known < n)
+        JS_ThrowTypeError(js, "emit got an unknown property; use {topic, partition, key, value, headers, timestamp}");
+    return known == n;
+}
+
+/* emit_part reads a key or value. An omitted one is inherited. An undefined one is usually a misspelled field. */
+static bool emit_part(JSValueConst from, int which, bool *inherit, wm_bytes *b) {
+    JSValue v = JS_GetProperty(js, from, emit_atoms[which]);
     *inherit = JS_IsUndefined(v);
+    if (*inherit && JS_HasProperty(js, from, emit_atoms[which]))
+        v = JS_ThrowTypeError(js, "emit: the %s is undefined; pass null, or omit it to keep that of the input", emit_names[which]);
     bool ok = !JS_IsException(v) && (*inherit || bytes_of(v, b));
     JS_FreeValue(js, v);
     return ok;
@@ -313,7 +345,8 @@ static bool emit_header(JSValueConst pair, wm_emission *e) {
         return false;
     }
     JSValue k = JS_GetPropertyUint32(js, pair, 0), v = JS_GetPropertyUint32(js, pair, 1);
-    bool ok = !JS_IsException(k) && !JS_IsException(v) && original_or_text(k, &key) &&
+    bool ok = !JS_IsException(k) && !JS_IsException(v) &&
+              (JS_IsString(k) ? original_or_text(k, &key) : string_of(k, "the name of a header", &key)) &&
               (JS_IsUndefined(v) || bytes_of(v, &value));
     if (ok) wm_append_header(e, key, value);
     JS_FreeValue(js, k);
@@ -325,20 +358,20 @@ static bool emit_header(JSValueConst pair, wm_emission *e) {
 static JSValue header_pairs(JSValue headers) {
     static const char source[] =
         "(h) => {"
-        "  if (Object(h) !== h) throw new TypeError('headers is a list of [name, value], an object or a Map');"
+        "  if (Object(h) !== h || h instanceof Promise)"
+        "    throw new TypeError('headers is a list of [name, value], an object or a Map');"
         "  if (Symbol.iterator in h) return [...h];"
         "  if (Array.isArray(h[0])) throw new TypeError('record.headers is a list: use [...record.headers, [name, value]]');"
         "  return Object.entries(h).filter((pair) => pair[1] !== undefined);"
         "}";
     static JSValue convert = JS_UNDEFINED;
-    if (!JS_IsObject(convert)) convert = JS_Eval(js, source, sizeof source - 1, "<headers>", JS_EVAL_TYPE_GLOBAL);
-    JSValue pairs = JS_IsException(convert) ? JS_EXCEPTION : JS_Call(js, convert, JS_UNDEFINED, 1, &headers);
+    JSValue pairs = call_source(&convert, source, headers);
     JS_FreeValue(js, headers);
     return pairs;
 }
 
 static bool emit_headers(JSValueConst from, wm_emission *e) {
-    JSValue list = JS_GetPropertyStr(js, from, "headers");
+    JSValue list = JS_GetProperty(js, from, emit_atoms[EMIT_HEADERS]);
     e->inherit_headers = JS_IsUndefined(list);
     if (!e->inherit_headers && read_headers && !(fields & WM_HEADERS)) {
         JS_FreeValue(js, list);
@@ -356,19 +389,19 @@ static bool emit_headers(JSValueConst from, wm_emission *e) {
     return ok;
 }
 
-static JSValue out_emit(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv) {
+static JSValue out_emit(JSContext *ctx, JSValueConst, int argc, JSValueConst *argv) {
     wm_emission e = {0};
     int64_t partition;
-    (void)this, (void)argc;
     if (current == NULL) return gone();
-    if (!JS_IsObject(argv[0])) return JS_ThrowTypeError(ctx, "emit takes an object, such as {topic: \"other\", value: \"text\"}");
-    JSValue topic = JS_GetPropertyStr(ctx, argv[0], "topic"), to = JS_GetPropertyStr(ctx, argv[0], "partition"),
-            timestamp = JS_GetPropertyStr(ctx, argv[0], "timestamp");
+    if (too_many(&argc, argv, 1, "out.emit({topic, key, value})") || !check_emission(argv[0])) return JS_EXCEPTION;
+    JSValue topic = JS_GetProperty(ctx, argv[0], emit_atoms[EMIT_TOPIC]),
+            to = JS_GetProperty(ctx, argv[0], emit_atoms[EMIT_PARTITION]),
+            timestamp = JS_GetProperty(ctx, argv[0], emit_atoms[EMIT_TIMESTAMP]);
     e.has_timestamp = !JS_IsUndefined(timestamp);
-    bool ok = (JS_IsUndefined(topic) || text_of(topic, &e.topic)) && partition_of(to, &partition) &&
-              (!e.has_timestamp || JS_ToInt64(ctx, &e.timestamp, timestamp) == 0) &&
-              emit_part(argv[0], "key", &e.inherit_key, &e.key) && emit_part(argv[0], "value", &e.inherit_value, &e.value) &&
-              emit_headers(argv[0], &e);
+    bool ok = !JS_HasException(ctx) && (JS_IsUndefined(topic) || string_of(topic, "a topic", &e.topic)) &&
+              partition_of(to, &partition) && (!e.has_timestamp || milliseconds_of(timestamp, "a timestamp", &e.timestamp)) &&
+              emit_part(argv[0], EMIT_KEY, &e.inherit_key, &e.key) &&
+              emit_part(argv[0], EMIT_VALUE, &e.inherit_value, &e.value) && emit_headers(argv[0], &e);
     JS_FreeValue(ctx, topic);
     JS_FreeValue(ctx, to);
     JS_FreeValue(ctx, timestamp);
@@ -385,33 +418,18 @@ static const JSCFunctionListEntry out_members[] = {
     JS_CFUNC_DEF("emit", 1, out_emit),
 };
 
-/* ---- console, wasmill, Math.random ---------------------------------------------------- */
+/* ---- wasmill, Math.random ------------------------------------------------------------- */
 
-/* say writes its arguments as one line of the log: text as it is, errors with their stack, other objects as JSON. */
-static JSValue say(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv, int level) {
-    (void)this, (void)ctx;
-    wm_bytes line = {(const uint8_t *)"", 0};
-    for (int i = 0; i < argc; i++) {
-        wm_bytes word;
-        bool json = JS_IsObject(argv[i]) && !JS_IsError(argv[i]) && !JS_IsFunction(js, argv[i]);
-        if (json ? !bytes_of(argv[i], &word) : !text_of(argv[i], &word)) return JS_EXCEPTION;
-        uint8_t *longer = wm_alloc(line.len + 1 + word.len);
-        memcpy(longer, line.ptr, line.len);
-        uint32_t at = line.len;
-        if (i > 0) longer[at++] = ' ';
-        memcpy(longer + at, word.ptr, word.len);
-        line = (wm_bytes){longer, at + word.len};
-    }
-    wm_log(level, line);
-    return JS_UNDEFINED;
-}
-
-static JSValue metric_add(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv) {
+static JSValue metric_add(JSContext *ctx, JSValueConst, int argc, JSValueConst *argv) {
     wm_bytes name;
     int64_t delta;
-    (void)this, (void)argc;
-    if (!text_of(argv[0], &name) || JS_ToInt64(ctx, &delta, argv[1]) < 0) return JS_EXCEPTION;
-    wm_metric_add((const char *)name.ptr, delta);
+    if (too_many(&argc, argv, 2, "wasmill.metricAdd(name, delta)") || !string_of(argv[0], "the name of a metric", &name) ||
+        !integer_of(argv[1], "the delta of a metric", -MAX_SAFE_INTEGER, MAX_SAFE_INTEGER, &delta))
+        return JS_EXCEPTION;
+    const char *s = (const char *)name.ptr;
+    if (name.len > 64 || s[0] < 'a' || strspn(s, "abcdefghijklmnopqrstuvwxyz0123456789_") < name.len)
+        return JS_ThrowRangeError(ctx, "the name of a metric must match [a-z][a-z0-9_]{0,63}");
+    wm_metric_add(s, delta);
     return JS_UNDEFINED;
 }
 
@@ -435,12 +453,7 @@ static JSValue random_number(JSContext *ctx, JSValueConst this, int argc, JSValu
     return JS_NewFloat64(ctx, (double)(bits >> 11) * 0x1p-53);
 }
 
-static const JSCFunctionListEntry console_members[] = {
-    JS_CFUNC_MAGIC_DEF("debug", 0, say, WM_DEBUG), JS_CFUNC_MAGIC_DEF("log", 0, say, WM_INFO),
-    JS_CFUNC_MAGIC_DEF("info", 0, say, WM_INFO),   JS_CFUNC_MAGIC_DEF("warn", 0, say, WM_WARN),
-    JS_CFUNC_MAGIC_DEF("error", 0, say, WM_ERROR),
-};
-
+#include "console.h"
 #include "hash.h"
 #include "table.h"
 
@@ -475,6 +488,8 @@ static void add_globals(void) {
             math = JS_GetPropertyStr(js, global, "Math");
     record = JS_NewObject(js);
     out = JS_NewObject(js);
+    plain_class = JS_GetClassID(out);
+    for (int i = 0; i < EMIT_PROPERTIES; i++) emit_atoms[i] = JS_NewAtom(js, emit_names[i]);
     MEMBERS(record, record_members);
     MEMBERS(out, out_members);
     MEMBERS(console, console_members);
@@ -509,10 +524,8 @@ static void run_module(void) {
     if (JS_IsException(module)) stop(exception());
     JSModuleDef *def = JS_VALUE_GET_PTR(module);
     JSValue done = JS_EvalFunction(js, module);
-    JSContext *of;
-    while (JS_ExecutePendingJob(runtime, &of) > 0) continue;
-    if (!JS_IsException(done) && JS_PromiseState(js, done) == JS_PROMISE_REJECTED) JS_Throw(js, JS_PromiseResult(js, done));
-    if (JS_HasException(js)) stop(exception());
+    const char *why = settle(&done);
+    if (why != NULL) stop(why);
     JS_FreeValue(js, done);
     exports = JS_GetModuleNamespace(js, def);
 }
@@ -545,6 +558,8 @@ WM_EXPORT("_initialize") void initialize(void) {
     js = runtime == NULL ? NULL : JS_NewContext(runtime);
     if (js == NULL) stop("there is not enough memory for JavaScript");
     JS_SetMaxStackSize(runtime, STACK_BYTES);
+    JS_SetPromiseHook(runtime, count_promise, NULL);
+    JS_SetHostPromiseRejectionTracker(runtime, track_rejection, NULL);
     texts[KEY] = texts[VALUE] = JS_UNDEFINED;
     add_globals();
     run_module();
@@ -554,15 +569,6 @@ WM_EXPORT("_initialize") void initialize(void) {
     if (!JS_IsFunction(js, transform)) stop("the script has no \"export function transform(record, out)\"");
 }
 
-/* call calls a function of the script and returns why it failed, or NULL. */
-static const char *call(JSValueConst function, int argc, JSValueConst *argv) {
-    JSValue result = JS_Call(js, function, JS_UNDEFINED, argc, argv);
-    if (JS_IsException(result)) return exception();
-    bool async = JS_PromiseState(js, result) != JS_PROMISE_NOT_A_PROMISE;
-    JS_FreeValue(js, result);
-    return async ? "the function is async or returns a promise; nothing would wait for it" : NULL;
-}
-
 static bool init(wm_bytes config) {
     JSValue function = JS_GetPropertyStr(js, exports, "init");
     if (JS_IsUndefined(function)) return true;
@@ -570,19 +576,35 @@ static bool init(wm_bytes config) {
     memcpy(copy, config.ptr, config.len);
     copy[config.len] = 0;
     JSValue parsed = JS_ParseJSON(js, copy, config.len, "configuration");
-    const char *why = JS_IsException(parsed) ? exception() : call(function, 1, &parsed);
+    JSValue result = JS_IsException(parsed) ? JS_EXCEPTION : JS_Call(js, function, JS_UNDEFINED, 1, &parsed);
+    const char *why = settle(&result);
     numbers_settle();
+    JS_FreeValue(js, result);
     JS_FreeValue(js, parsed);
     JS_FreeValue(js, function);
     if (why != NULL) wm_log(WM_ERROR, wm_str(why));
     return why == NULL;
 }
 
+/* check_drop returns why a record without an action was probably not meant to be dropped, or NULL. A falsy result is
+ * that of "condition && out.keep()". */
+static const char *check_drop(JSValueConst result) {
+    if (JS_ToBool(js, result))
+        return "transform returned a value, but called no method of out; call out.keep() or out.keepValue(value), or "
+               "return nothing to drop the record";
+    return pending_promises > 0 ? never_settles : NULL;
+}
+
 static void process(const wm_record *r, wm_out *o) {
     current = r;
     decisions = o;
     JSValue arguments[2] = {record, out};
-    const char *why = call(transform, 2, arguments);
+    uint32_t actions = o->count;
+    pending_promises = 0;
+    JSValue result = JS_Call(js, transform, JS_UNDEFINED, 2, arguments);
+    const char *why = settle(&result);
+    if (why == NULL && o->count == actions) why = check_drop(result);
+    JS_FreeValue(js, result);
     current = NULL;
     for (int i = KEY; i <= VALUE; i++) {
         JS_FreeValue(js, texts[i]);

@@ -26,8 +26,8 @@ static JSValue hexadecimal(const uint8_t digest[DIGEST_BYTES]) {
 static JSValue sha256(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv) {
     wm_bytes data;
     uint8_t digest[DIGEST_BYTES];
-    (void)ctx, (void)this, (void)argc;
-    if (!hash_input(argv[0], &data)) return JS_EXCEPTION;
+    (void)ctx, (void)this;
+    if (too_many(&argc, argv, 1, "wasmill.sha256(data), or wasmill.hmacSha256(key, data)") || !hash_input(argv[0], &data)) return JS_EXCEPTION;
     hash_sha256(&data, digest);
     return hexadecimal(digest);
 }
@@ -35,7 +35,8 @@ static JSValue sha256(JSContext *ctx, JSValueConst this, int argc, JSValueConst 
 static JSValue hmac_sha256(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv) {
     wm_bytes key, data;
     uint8_t digest[DIGEST_BYTES];
-    (void)this, (void)argc;
+    (void)this;
+    if (too_many(&argc, argv, 2, "wasmill.hmacSha256(key, data)")) return JS_EXCEPTION;
     if (!JS_IsString(argv[0]) && !buffer_is_binary(argv[0]))
         return JS_ThrowTypeError(ctx, "hmacSha256(key, data): the key must be a string or bytes, such as a Uint8Array");
     if (!hash_input(argv[0], &key) || !hash_input(argv[1], &data)) return JS_EXCEPTION;

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "stop.h"
+
 /* The blocks in list i hold at least i * HEAP_STEP + HEAP_SMALLEST bytes, which are the sizes that malloc uses. */
 enum { HEAP_STEP = 16, HEAP_SMALLEST = 12, HEAP_LISTS = 32, HEAP_MAX_LISTED = 256 };
 
@@ -23,11 +25,13 @@ __attribute__((noinline)) static void heap_release(void) {
     }
 }
 
+/* heap_realloc never returns NULL. A script would catch the exception, and blame a valid record for a full instance. */
 __attribute__((noinline)) static void *heap_realloc(void *p, size_t size) {
     void *resized = realloc(p, size);
     if (resized != NULL) return resized;
     heap_release();
-    return realloc(p, size);
+    if ((resized = realloc(p, size)) == NULL) stop("out of memory");
+    return resized;
 }
 
 static inline void *heap_malloc(size_t size) {
@@ -40,8 +44,7 @@ static inline void *heap_malloc(size_t size) {
 
 /* QuickJS has checked the product for overflow. */
 static inline void *heap_calloc(size_t count, size_t size) {
-    void *p = heap_malloc(count * size);
-    return p == NULL ? NULL : memset(p, 0, count * size);
+    return memset(heap_malloc(count * size), 0, count * size);
 }
 
 static inline void heap_free(void *p) {

@@ -8,7 +8,7 @@ s/^#ifdef __wasi__$/#if 0/
 /^static int json_parse_number(/,/^}/ {
 /js_float64(strtod(/c\
     double d;\
-    if (!numbers_parse((const char *)p_start, (const char *)p, &d)) return JS_ThrowOutOfMemory(s->ctx), -1;\
+    if (!numbers_parse((const char *)p_start, (const char *)p, &d)) stop("out of memory");\
     s->token.u.num.val = js_float64(d);
 }
 /^static JSValue js_dtoa2(/,/^}/ {
@@ -43,6 +43,9 @@ s/js_parse_error(.*/json_parse_error(s, s->token.ptr, "Unexpected token");/
     JSValue fast = JS_IsUndefined(argv[1]) && JS_IsUndefined(argv[2]) ? json_stringify(ctx, argv[0]) : JS_UNDEFINED;\
     if (!JS_IsUndefined(fast)) return fast;
 }
+
+# The promise hook also reports rejections, see promises.h.
+/^static void fulfill_or_reject_promise(/,/^}/ s/if (s->promise_state == JS_PROMISE_FULFILLED) {/{/
 
 # Allocate from heap.h, without indirect calls. On WASI, QuickJS's own function for the size of a block returns 0.
 s/rt->mf.js_\(calloc\|malloc\|realloc\|free\)(s->opaque, /heap_\1(/

@@ -3,29 +3,19 @@
 
 static JSValue state_get(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv, int as_bytes) {
     wm_bytes key;
-    (void)this, (void)argc;
-    if (!bytes_of(argv[0], &key)) return JS_EXCEPTION;
+    (void)this;
+    if (too_many(&argc, argv, 1, "state.get(key) ?? fallback") || !bytes_of(argv[0], &key)) return JS_EXCEPTION;
     wm_bytes value = wm_state_get(key);
     return as_bytes && !wm_is_null(value) ? JS_NewUint8ArrayCopy(ctx, value.ptr, value.len) : text(value);
 }
 
-/* milliseconds reads a finite number. NaN, as from an invalid date, would otherwise become 0. */
-static bool milliseconds(JSContext *ctx, JSValueConst value, const char *what, int64_t *ms) {
-    double number;
-    if (!JS_IsNumber(value) || JS_ToFloat64(ctx, &number, value) < 0 || !(number > -0x1p63 && number < 0x1p63)) {
-        JS_ThrowTypeError(ctx, "%s must be a number of milliseconds", what);
-        return false;
-    }
-    *ms = (int64_t)number;
-    return true;
-}
-
-static JSValue state_put(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv) {
+static JSValue state_put(JSContext *, JSValueConst this, int argc, JSValueConst *argv) {
     wm_bytes key, value;
     int64_t ttl = 0;
-    (void)this, (void)argc;
+    (void)this;
+    if (too_many(&argc, argv, 3, "state.put(key, value, ttlMs)")) return JS_EXCEPTION;
     if (!bytes_of(argv[0], &key) || !bytes_of(argv[1], &value)) return JS_EXCEPTION;
-    if (!JS_IsUndefined(argv[2]) && !milliseconds(ctx, argv[2], "a time to live", &ttl)) return JS_EXCEPTION;
+    if (!JS_IsUndefined(argv[2]) && !milliseconds_of(argv[2], "a time to live", &ttl)) return JS_EXCEPTION;
     if (JS_IsNull(argv[1]))
         wm_state_delete(key);
     else
@@ -35,12 +25,14 @@ static JSValue state_put(JSContext *ctx, JSValueConst this, int argc, JSValueCon
 
 enum { DELETE_KEY, SET_TIMER, DELETE_TIMER };
 
-static JSValue state_change(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv, int which) {
+static JSValue state_change(JSContext *, JSValueConst this, int argc, JSValueConst *argv, int which) {
     wm_bytes key;
     int64_t at = 0;
-    (void)this, (void)argc;
-    if (!bytes_of(argv[0], &key)) return JS_EXCEPTION;
-    if (which != DELETE_KEY && !milliseconds(ctx, argv[1], "the time of a timer", &at)) return JS_EXCEPTION;
+    (void)this;
+    if (too_many(&argc, argv, which == DELETE_KEY ? 1 : 2, which == DELETE_KEY ? "state.delete(key)" : "a key and a time") ||
+        !bytes_of(argv[0], &key))
+        return JS_EXCEPTION;
+    if (which != DELETE_KEY && !milliseconds_of(argv[1], "the time of a timer", &at)) return JS_EXCEPTION;
     if (which == DELETE_KEY) wm_state_delete(key);
     if (which == SET_TIMER) wm_set_timer(key, at);
     if (which == DELETE_TIMER) wm_delete_timer(key, at);
@@ -51,9 +43,10 @@ static JSValue state_change(JSContext *ctx, JSValueConst this, int argc, JSValue
 static JSValue state_range(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv, int as_bytes) {
     wm_bytes from = wm_str(""), to = from, key, value;
     int64_t limit = INT64_MAX;
-    (void)this, (void)argc;
-    if ((!JS_IsUndefined(argv[0]) && !bytes_of(argv[0], &from)) || (!JS_IsUndefined(argv[1]) && !bytes_of(argv[1], &to)) ||
-        (!JS_IsUndefined(argv[2]) && JS_ToInt64(ctx, &limit, argv[2]) < 0))
+    (void)this;
+    if (too_many(&argc, argv, 3, "state.range(from, to, limit)") ||
+        (!JS_IsUndefined(argv[0]) && !bytes_of(argv[0], &from)) || (!JS_IsUndefined(argv[1]) && !bytes_of(argv[1], &to)) ||
+        (!JS_IsUndefined(argv[2]) && !integer_of(argv[2], "a limit", 0, MAX_SAFE_INTEGER, &limit)))
         return JS_EXCEPTION;
     JSValue list = JS_NewArray(ctx);
     for (uint32_t n = 0; n < limit && wm_state_next(&from, to, &key, &value); n++) {

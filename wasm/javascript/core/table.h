@@ -8,9 +8,10 @@
 static JSValue table_get(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv, int as_bytes) {
     static bool imported;
     wm_bytes table, key;
-    (void)this, (void)argc;
+    (void)this;
     imported = imported || memmem(script.ptr, script.len, TABLE, sizeof TABLE - 1) != NULL;
     if (!imported) return JS_ThrowTypeError(ctx, "write " TABLE " literally: the broker looks for that text");
+    if (too_many(&argc, argv, 2, TABLE ".get(table, key) ?? fallback")) return JS_EXCEPTION;
     if (!JS_IsString(argv[0])) return JS_ThrowTypeError(ctx, "the first argument must be the name of a table");
     if (JS_IsUndefined(argv[1]) || JS_IsNull(argv[1])) return JS_NULL;
     if (!text_of(argv[0], &table) || !bytes_of(argv[1], &key)) return JS_EXCEPTION;
