@@ -11,6 +11,7 @@ RUN CGO_ENABLED=0 go run ./cmd/internal/dist -version "$VERSION" -rootfs /rootfs
 FROM scratch
 COPY --from=build /rootfs /
 COPY --from=build --chown=65532:65532 /data /data
+# These addresses are not loopback, so the broker starts only with WASMILL_AUTH or --auth.
 ENV PATH=/usr/local/bin WASMILL_DATA=/data WASMILL_HTTP=0.0.0.0:8640 WASMILL_KAFKA=0.0.0.0:9092
 USER 65532:65532
 VOLUME /data

@@ -104,7 +104,10 @@ func TestImageStartsABroker(t *testing.T) {
 	for _, m := range regexp.MustCompile(`(WASMILL_\w+)=(\S+)`).FindAllSubmatch(recipe, -1) {
 		env[string(m[1])] = string(m[2])
 	}
-	cfg := load(t, nil, env)
+	if _, set := env["WASMILL_AUTH"]; set {
+		t.Error("the image chooses an authentication mode for the operator")
+	}
+	cfg := load(t, []string{"--auth"}, env)
 	if !strings.Contains(string(recipe), "\nVOLUME "+cfg.Data+"\n") || !strings.Contains(string(recipe), "\nEXPOSE "+strings.TrimPrefix(cfg.HTTP, "0.0.0.0:")+" ") {
 		t.Errorf("data in %s, listening on %s", cfg.Data, cfg.HTTP)
 	}

@@ -178,7 +178,7 @@ func TestLogTellsTheStory(t *testing.T) {
 // TestAllAddresses: clients are never told to connect to 0.0.0.0.
 func TestAllAddresses(t *testing.T) {
 	for _, address := range []string{"0.0.0.0:0", "[::]:0", ":0"} {
-		b := serve(t, filepath.Join(t.TempDir(), "data"), "--http", address)
+		b := serve(t, filepath.Join(t.TempDir(), "data"), "--http", address, "--auth=off")
 		_, port, err := net.SplitHostPort(strings.TrimPrefix(b.url, "http://"))
 		if err != nil {
 			t.Fatal(err)

@@ -43,7 +43,7 @@ reloaded when their files change and on SIGHUP.
 Secrets are encrypted on disk and in backups if --secret-key-file or WASMILL_SECRET_KEY holds a key from
 'wasmill secret generate-key'. All brokers need the same key.`,
 		Example: `  wasmill serve
-  wasmill serve --data /var/lib/wasmill --http 0.0.0.0:8640 --advertise http://broker-1:8640
+  wasmill serve --data /var/lib/wasmill --http 0.0.0.0:8640 --advertise http://broker-1:8640 --auth
   wasmill serve --tls-dir certs/brokers/localhost --auth
   wasmill serve --config /etc/wasmill.yaml --log-format json
   WASMILL_LOG_LEVEL=debug wasmill serve --http 127.0.0.1:0`,

@@ -6,6 +6,7 @@ x-broker: &broker
   pull_policy: never
   command:
     - serve
+    - --auth=off # the ports are published only on loopback
     - --join=wasmill-1:8640,wasmill-2:8640,wasmill-3:8640
     - --cluster-size=3
     - --min-replication=3

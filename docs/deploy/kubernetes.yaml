@@ -126,6 +126,7 @@ spec:
             - --advertise-kafka=$(POD).$(DOMAIN):9092
             - --advertise-peer=$(POD).$(DOMAIN):8641
             - --allowed-host=wasmill.$(NAMESPACE),wasmill.$(NAMESPACE).svc.cluster.local,wasmill-brokers.$(NAMESPACE),$(POD).wasmill-brokers,$(POD).wasmill-brokers.$(NAMESPACE)
+            - --auth=off
             - --broker-id=$(POD)
             - --cluster-size=3
             - --join=http://wasmill-0.$(DOMAIN):8640,http://wasmill-1.$(DOMAIN):8640,http://wasmill-2.$(DOMAIN):8640

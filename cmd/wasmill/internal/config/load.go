@@ -65,6 +65,9 @@ func LoadWithin(f *pflag.FlagSet, name string, memory Bytes) (Config, error) {
 		// Little memory is reason enough for small answers: only a size that was asked for is a fault.
 		c.MaxFetchBytes = min(c.MaxFetchBytes, c.answerBytes())
 	}
+	if !own.Changed("auth") {
+		return c, errors.Join(c.Validate(), c.checkExposure())
+	}
 	return c, c.Validate()
 }
 

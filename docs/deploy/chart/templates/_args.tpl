@@ -21,6 +21,8 @@ allow-plaintext: all
 {{- end }}
 {{- if $v.auth.enabled }}
 auth: {{ ternary "log" "on" $v.tls.migrating | quote }}
+{{- else }}
+auth: "off"
 {{- end }}
 {{- with $v.outside }}
 {{- if .enabled }}

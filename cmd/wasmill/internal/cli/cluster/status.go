@@ -37,6 +37,7 @@ type Health struct {
 	Links                 []linkHealth   `json:"links,omitempty"`
 	RemoteBytes           int64          `json:"remote_bytes,omitempty"` // in the tier store
 
+	Auth    string                `json:"auth,omitempty"` // off, log or on
 	Secrets *api.SecretEncryption `json:"secrets,omitempty"`
 
 	ExpiringCertificates []expiringCertificate `json:"expiring_certificates,omitempty"`
@@ -109,7 +110,7 @@ func examine(ctx context.Context, c *client.Client, skipTransforms bool) (*Healt
 	if err := c.Ready(ctx); err != nil {
 		h.add("broker", h.Server, err.Error())
 	}
-	if err := h.examineSecrets(ctx, c); err != nil {
+	if err := h.examineAccess(ctx, c); err != nil {
 		return nil, err
 	}
 	if err := h.examineTopics(ctx, c); err != nil {
@@ -293,7 +294,7 @@ func (a commands) showHealth(w io.Writer, h *Health) error {
 	}
 	fmt.Fprintf(w, "Derivations  %s, %s behind\n", display.Count(h.Derivations), display.Plural(h.Lag, "record"))
 	h.showLinks(w)
-	h.showSecrets(w)
+	h.showAccess(w)
 	h.showBrokers(w)
 	showExpiring(w, h.ExpiringCertificates)
 	if len(h.Problems) == 0 {

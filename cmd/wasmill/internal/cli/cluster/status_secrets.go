@@ -12,21 +12,38 @@ import (
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
+// examineAccess notes the authentication mode of the broker that is asked.
+func (h *Health) examineAccess(ctx context.Context, c *client.Client) error {
+	who, err := client.NewSecurity(c).WhoAmI(ctx)
+	if client.IsCode(err, errcode.NotFound) { // the broker predates authentication
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	h.Auth = who.Mode
+	return h.examineSecrets(ctx, c)
+}
+
+func (h *Health) showAccess(w io.Writer) {
+	if h.Auth == api.AuthOff || h.Auth == api.AuthLog {
+		fmt.Fprintf(w, "Access       auth=%s: anyone who can connect can read and change all data\n", h.Auth)
+	}
+	h.showSecrets(w)
+}
+
 // examineSecrets notes how secrets are stored, unless the cluster has neither keys nor authentication. Only a broker that
 // cannot decrypt a secret is a problem, so the status succeeds during a rolling restart that adds a key.
 func (h *Health) examineSecrets(ctx context.Context, c *client.Client) error {
-	security := client.NewSecurity(c)
-	e, err := security.SecretEncryption(ctx)
+	e, err := client.NewSecurity(c).SecretEncryption(ctx)
 	if client.IsCode(err, errcode.NotFound) { // the broker predates secrets
 		return nil
 	}
 	if e == nil {
 		return err
 	}
-	if e.State == api.EncryptionOff {
-		if who, err := security.WhoAmI(ctx); err != nil || who.Mode == api.AuthOff {
-			return err
-		}
+	if e.State == api.EncryptionOff && h.Auth == api.AuthOff {
+		return nil
 	}
 	h.Secrets = e
 	for _, b := range e.Brokers {
