@@ -5,19 +5,20 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 )
 
 // readFile reads a YAML file into the text of each value. Whatever could mean something else than it says is a
 // fault: unknown and repeated keys, further documents, values of another type.
 func readFile(name string, known *pflag.FlagSet) (map[string]string, error) {
-	content, err := os.ReadFile(name)
+	content, err := textfile.Read(name)
 	if err != nil {
 		return nil, fmt.Errorf("configuration file: %w", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 	"github.com/wasmill/wasmill/core/broker"
 )
 
@@ -57,7 +58,7 @@ func (c Config) readKeyFile() (string, error) {
 	var text []byte
 	f, err := os.Open(c.SecretKeyFile)
 	if err == nil {
-		text, err = io.ReadAll(io.LimitReader(f, maxKeyFileBytes+1))
+		text, err = io.ReadAll(io.LimitReader(textfile.NewReader(f), maxKeyFileBytes+1))
 		err = errors.Join(err, f.Close())
 	}
 	if failure, ok := errors.AsType[*fs.PathError](err); ok {

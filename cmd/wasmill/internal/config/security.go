@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 	"github.com/wasmill/wasmill/core/api"
 )
 
@@ -65,7 +66,8 @@ func (c *Config) securityFlags(f *pflag.FlagSet) {
 	f.StringVar(&c.AllowPlaintext, "allow-plaintext", c.AllowPlaintext,
 		"ports that accept plaintext as well as TLS during a migration: none, http (includes Kafka), peer or all")
 	f.Lookup("allow-plaintext").NoOptDefVal = plaintextAll
-	f.Var((*mode)(&c.Auth), "auth", "authentication and ACLs: off, log (log denials but allow the requests) or on")
+	f.Var((*mode)(&c.Auth), "auth", "authentication and ACLs: off, log (log denials but allow the requests) or on; "+
+		"required to listen beyond loopback")
 	f.Lookup("auth").NoOptDefVal = api.AuthOn
 	f.StringVar(&c.AdminTokenFile, "admin-token-file", c.AdminTokenFile, "file with the superuser's token "+
 		"(default: "+envAdminToken+", or a token generated into admin.token in the data directory)")
@@ -136,7 +138,7 @@ func (c Config) Tokens() (admin, join string, err error) {
 		if admin != "" {
 			return "", "", fmt.Errorf("both %s and admin-token-file are set; remove one", envAdminToken)
 		}
-		text, err := os.ReadFile(c.AdminTokenFile)
+		text, err := textfile.Read(c.AdminTokenFile)
 		if err != nil {
 			return "", "", errors.New("admin-token-file: the file cannot be read")
 		}

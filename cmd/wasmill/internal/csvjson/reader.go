@@ -11,6 +11,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 )
 
@@ -25,13 +26,19 @@ type Options struct {
 	KeyColumn   string
 	SummaryRows SummaryRows
 	MaxRowBytes int
+
+	Nulls           []string // cells that become null
+	TimestampColumn string
+	Zone            *time.Location // of timestamps that name none; nil: they are errors
 }
 
 // Row is a data row. Its slices are valid until the next call to Next.
 type Row struct {
 	Line int
-	Key  []byte // nil if there is no key column or its cell is empty
+	Key  []byte // nil if there is no key column or its cell is empty or null
 	JSON []byte
+
+	Timestamp int64 // in milliseconds since 1970, if there is a timestamp column
 }
 
 // Reader reads the rows of one file.
@@ -42,6 +49,7 @@ type Reader struct {
 	options Options
 	numeric []bool
 	key     int // -1: none
+	time    int // -1: none
 	value   bytes.Buffer
 	encoder *json.Encoder
 }
@@ -56,7 +64,7 @@ func NewReader(in io.Reader, o Options) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Reader{text: t, layout: l, options: o, numeric: make([]bool, len(l.names)), key: -1}
+	r := &Reader{text: t, layout: l, options: o, numeric: make([]bool, len(l.names)), key: -1, time: -1}
 	r.csv = csv.NewReader(t.from(l.firstLine))
 	r.csv.Comma, r.csv.FieldsPerRecord, r.csv.ReuseRecord = l.separator, -1, true
 	r.csv.TrimLeadingSpace = l.padded && l.separator != '\t'
@@ -80,6 +88,11 @@ func NewReader(in io.Reader, o Options) (*Reader, error) {
 	if o.KeyColumn != "" {
 		if r.key, err = l.column(o.KeyColumn); err != nil {
 			return nil, fmt.Errorf("--key-column: %w", err)
+		}
+	}
+	if o.TimestampColumn != "" {
+		if r.time, err = l.column(o.TimestampColumn); err != nil {
+			return nil, fmt.Errorf("--timestamp-column: %w", err)
 		}
 	}
 	return r, nil
@@ -146,13 +159,23 @@ func (r *Reader) convert(cells []string) (row Row, err error) {
 		if r.layout.padded {
 			cell = strings.TrimSpace(cell)
 		}
-		if column == r.key && cell != "" {
+		null := slices.Contains(r.options.Nulls, cell)
+		if column == r.key && cell != "" && !null {
 			row.Key = []byte(cell)
+		}
+		if column == r.time {
+			if row.Timestamp, err = toTimestamp(cell, r.options.Zone); err != nil {
+				return row, fmt.Errorf("column %q: %w", name, err)
+			}
 		}
 		r.value.WriteByte(before)
 		before = ','
 		r.quote(name)
 		r.value.WriteByte(':')
+		if null {
+			r.value.WriteString("null")
+			continue
+		}
 		if !r.numeric[column] {
 			r.quote(cell)
 			continue

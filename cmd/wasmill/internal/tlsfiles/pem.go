@@ -6,8 +6,9 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
-	"os"
 	"time"
+
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 )
 
 // file is the content of the file that a setting names.
@@ -25,7 +26,7 @@ func (f file) read() (_ file, err error) {
 	if f.path == "" {
 		return f, nil
 	}
-	if f.text, err = os.ReadFile(f.path); err != nil {
+	if f.text, err = textfile.Read(f.path); err != nil {
 		return f, fmt.Errorf("--%s: %w", f.setting, err)
 	}
 	return f, nil

@@ -15,6 +15,7 @@ import (
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 )
 
 // Pairs reads repeated KEY=VALUE flags.
@@ -38,7 +39,7 @@ func JSONArgument(s string) (json.RawMessage, error) {
 	b := []byte(s)
 	if name, ok := strings.CutPrefix(s, "@"); ok {
 		var err error
-		if b, err = os.ReadFile(name); err != nil {
+		if b, err = textfile.Read(name); err != nil {
 			return nil, err
 		}
 	}
@@ -66,7 +67,7 @@ func ModuleRef(cmd *cobra.Command, s string) (name string, version int, err erro
 // maxFile is the largest pipeline, configuration or record file that is read into memory, in bytes.
 const maxFile = 64 << 20
 
-// ReadFile reads a file, or standard input for "-".
+// ReadFile reads the text of a file, or of standard input for "-".
 func ReadFile(name string, stdin io.Reader) ([]byte, error) {
 	r := stdin
 	if name != "-" {
@@ -77,7 +78,7 @@ func ReadFile(name string, stdin io.Reader) ([]byte, error) {
 		defer f.Close()
 		r = f
 	}
-	b, err := io.ReadAll(io.LimitReader(r, maxFile+1))
+	b, err := io.ReadAll(io.LimitReader(textfile.NewReader(r), maxFile+1))
 	if err == nil && len(b) > maxFile {
 		err = fmt.Errorf("larger than %d bytes", maxFile)
 	}

@@ -11,9 +11,6 @@ import (
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
-// timeForms are the forms of a time without a zone. They mean UTC.
-var timeForms = []string{"2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02 15:04", time.DateOnly}
-
 // ParsePlace turns what people write into what the client knows.
 func ParsePlace(text string, now time.Time) (string, error) {
 	if text == client.Earliest || text == client.Latest {
@@ -30,10 +27,8 @@ func ParsePlace(text string, now time.Time) (string, error) {
 	if t, ok := recordjson.ParseTime(text); ok {
 		return t.UTC().Format(time.RFC3339Nano), nil
 	}
-	for _, form := range timeForms {
-		if t, err := time.Parse(form, text); err == nil {
-			return t.UTC().Format(time.RFC3339Nano), nil
-		}
+	if t, ok := recordjson.ParseLocalTime(text, time.UTC); ok {
+		return t.Format(time.RFC3339Nano), nil
 	}
 	return "", fmt.Errorf("%q is not a valid position; use earliest, latest, an offset, a time such as 2026-01-31T08:00:00Z, or a relative time such as -1h", text)
 }

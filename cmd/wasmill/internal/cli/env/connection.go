@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -127,8 +128,11 @@ func (t Target) Options(a *Env) (o client.Options, err error) {
 // tokenFileSource reads a regular file whenever a token is needed, so that the token can be rotated. It reads other
 // files, such as pipes, once.
 func tokenFileSource(name string) (func(context.Context) (string, error), error) {
-	read := func(context.Context) (string, error) { return ReadSecretFile(name) }
-	first, err := ReadSecretFile(name)
+	read := func(context.Context) (string, error) {
+		token, err := ReadSecretFile(name)
+		return string(textfile.Decode([]byte(token))), err
+	}
+	first, err := read(context.Background())
 	if err != nil {
 		return nil, fmt.Errorf("read the token: %w", err)
 	}
@@ -144,7 +148,7 @@ func tokenFileSource(name string) (func(context.Context) (string, error), error)
 func (t Target) TLSConfig() (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if t.CA != "" {
-		text, err := os.ReadFile(t.CA)
+		text, err := textfile.Read(t.CA)
 		if err != nil {
 			return nil, fmt.Errorf("read the CA certificates: %w", err)
 		}
@@ -153,8 +157,10 @@ func (t Target) TLSConfig() (*tls.Config, error) {
 		}
 	}
 	if t.ClientCert != "" || t.ClientKey != "" {
-		cert, err := tls.LoadX509KeyPair(t.ClientCert, cmp.Or(t.ClientKey, t.ClientCert))
-		if err != nil {
+		chain, chainErr := textfile.Read(t.ClientCert)
+		key, keyErr := textfile.Read(cmp.Or(t.ClientKey, t.ClientCert))
+		cert, err := tls.X509KeyPair(chain, key)
+		if err := cmp.Or(chainErr, keyErr, err); err != nil {
 			return nil, fmt.Errorf("load the client certificate: %w", err)
 		}
 		config.Certificates = []tls.Certificate{cert}

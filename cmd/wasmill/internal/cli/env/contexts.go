@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 )
 
 // SavedContext is a cluster and the credentials for it. File names are absolute.
@@ -84,7 +85,7 @@ func FindContextFile(getenv func(string) string) ContextFile {
 
 func (f ContextFile) Load() (*SavedContexts, error) {
 	saved := &SavedContexts{}
-	text, err := os.ReadFile(string(f))
+	text, err := textfile.Read(string(f))
 	switch {
 	case f == "", errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
 	case err != nil:

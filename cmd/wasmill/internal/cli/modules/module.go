@@ -23,6 +23,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/expected"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/recordtext"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/schemas"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
@@ -89,7 +90,7 @@ func moduleToPush(cmd *cobra.Command, given []string, builtin string) (name stri
 		return "", nil, exit.Usagef(cmd, "missing argument: specify a file, or a built-in plugin with --builtin")
 	}
 	file := given[len(given)-1]
-	if wasm, err = os.ReadFile(file); err != nil {
+	if wasm, err = textfile.Read(file); err != nil { // a binary module has no byte order mark
 		return "", nil, exit.UsageError(err, "Specify a WebAssembly file; 'wasmill plugin new' creates a project that builds one.")
 	}
 	if len(given) == 2 {

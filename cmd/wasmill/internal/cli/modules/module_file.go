@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/env"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -40,7 +40,7 @@ func (a commands) withModule(cmd *cobra.Command, arg string, f func(c *client.Cl
 		}
 		return a.WithClient(func(c *client.Client) error { return f(c, name, version) })
 	}
-	code, err := os.ReadFile(arg)
+	code, err := textfile.Read(arg)
 	if err != nil {
 		return exit.UsageError(err, "Specify a file, or a module without .wasm or .js.")
 	}

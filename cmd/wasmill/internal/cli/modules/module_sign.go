@@ -13,6 +13,7 @@ import (
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/cmdline"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 	"github.com/wasmill/wasmill/wasm/javascript"
 	"github.com/wasmill/wasmill/wasm/module/signature"
 )
@@ -130,7 +131,7 @@ func signModule(cmd *cobra.Command, keyFile, name string, code []byte, script bo
 }
 
 func ReadSigningKey(file string) (ed25519.PrivateKey, error) {
-	text, err := os.ReadFile(file)
+	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, err
 	}

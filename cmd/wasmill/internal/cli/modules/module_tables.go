@@ -6,11 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
 	client "github.com/wasmill/wasmill/sdk/client/go"
+
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 )
 
 // sampleTables are the records of the lookup tables that a test creates in its temporary broker, by table.
@@ -40,7 +41,7 @@ func parseTableFlags(values []string, local bool) (names []string, tables sample
 }
 
 func readRows(file string) ([]client.JSONRecord, error) {
-	text, err := os.ReadFile(file)
+	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, err
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 	"strconv"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/cmdline"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/expected"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/sdk"
 	client "github.com/wasmill/wasmill/sdk/client/go"
@@ -55,7 +55,7 @@ the results.`,
 				return err
 			}
 			file := p.Path(casesFile)
-			text, err := os.ReadFile(file)
+			text, err := textfile.Read(file)
 			if err != nil {
 				return err
 			}

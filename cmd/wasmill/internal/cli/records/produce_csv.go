@@ -6,6 +6,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
+	_ "time/tzdata" // the image and Windows have no zone files
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -20,9 +22,9 @@ import (
 // csvFlags are the flags of produce --format csv.
 type csvFlags struct {
 	csvjson.Options
-	separator, decimal string
-	set                *pflag.FlagSet
-	say                func(format string, args ...any) // reports the detected columns
+	separator, decimal, zone string
+	set                      *pflag.FlagSet
+	say                      func(format string, args ...any) // reports the detected columns
 }
 
 func (f *csvFlags) register(cmd *cobra.Command) {
@@ -34,6 +36,9 @@ func (f *csvFlags) register(cmd *cobra.Command) {
 	f.set.StringSliceVar(&f.Numbers, "numbers", nil, "CSV: columns to write as JSON numbers")
 	f.set.StringVar(&f.decimal, "decimal", "", "CSV: decimal sign of --numbers, a point or a comma")
 	f.set.StringVar(&f.KeyColumn, "key-column", "", "CSV: column with the record's key")
+	f.set.StringArrayVar(&f.Nulls, "null", nil, "CSV: cell text that means null, such as NA or '', repeatable")
+	f.set.StringVar(&f.TimestampColumn, "timestamp-column", "", "CSV: column with the record's timestamp")
+	f.set.StringVar(&f.zone, "time-zone", "", "CSV: zone of timestamps that name none, such as UTC or Europe/Paris")
 	f.set.StringVar((*string)(&f.SummaryRows), "summary-rows", "", "CSV: skip or keep rows of units or totals (default: an error)")
 	cmd.Flags().AddFlagSet(f.set)
 	completion.Values(cmd, "summary-rows", "skip", "keep")
@@ -62,6 +67,12 @@ func (f *csvFlags) parse(format string, maxRecord int) (err error) {
 		return errors.New("--header-line must be positive")
 	case f.set.Changed("columns") && (len(f.Columns) == 0 || slices.Contains(f.Columns, "")):
 		return errors.New("--columns must name every column")
+	case f.zone != "" && f.TimestampColumn == "":
+		return errors.New("--time-zone requires --timestamp-column")
+	case f.zone != "":
+		if f.Zone, err = time.LoadLocation(f.zone); err != nil {
+			return fmt.Errorf("--time-zone %q is unknown; use a name such as UTC or Europe/Paris", f.zone)
+		}
 	}
 	f.Separator, f.Decimal, f.MaxRowBytes = []rune(f.separator + "\x00")[0], []rune(f.decimal + "\x00")[0], maxRecord
 	return nil
@@ -106,6 +117,9 @@ func (s *csvSource) next() (recordtext.Input, error) {
 	}
 	in := recordtext.Input{Partition: -1, Place: recordtext.Place{Index: s.n, Line: row.Line}}
 	in.Record = record.Record{Key: row.Key, Value: row.JSON, Timestamp: recordtext.Now()}
+	if s.flags.TimestampColumn != "" {
+		in.Timestamp = row.Timestamp
+	}
 	s.n++
 	return s.defaults.fill(in), nil
 }

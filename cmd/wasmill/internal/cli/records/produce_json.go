@@ -1,7 +1,6 @@
 package records
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"errors"
@@ -35,8 +34,7 @@ func (s *ndjsonSource) next() (recordtext.Input, error) {
 // jsonSource reads any number of JSON documents: arrays of records, objects with a member "records", as a
 // fetch answers them, and single records. It holds no more than one record.
 type jsonSource struct {
-	in       *bufio.Reader
-	dec      *json.Decoder // nil before the first record
+	dec      *json.Decoder
 	inList   bool
 	inObject bool
 	listed   bool         // the object has, or had, a member "records"
@@ -47,16 +45,10 @@ type jsonSource struct {
 }
 
 func newJSONSource(r io.Reader, d defaults) *jsonSource {
-	return &jsonSource{in: bufio.NewReader(r), records: recordtext.NewReader(), defaults: d}
+	return &jsonSource{dec: json.NewDecoder(r), records: recordtext.NewReader(), defaults: d}
 }
 
 func (s *jsonSource) next() (recordtext.Input, error) {
-	if s.dec == nil {
-		if first, err := s.in.Peek(len(recordtext.ByteOrderMark)); err == nil && bytes.Equal(first, recordtext.ByteOrderMark) {
-			_, _ = s.in.Discard(len(first)) // they are buffered
-		}
-		s.dec = json.NewDecoder(s.in)
-	}
 	for {
 		text, err := s.step()
 		if errors.Is(err, io.EOF) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/recordtext"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/schemas"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 	"github.com/wasmill/wasmill/core/record"
 )
 
@@ -48,11 +49,11 @@ func newSource(r io.Reader, f produceFlags, headers []record.RecordHeader) (sour
 	switch f.format {
 	case "lines":
 		structured := f.keySeparator != "" || f.subjects != (schemas.SubjectFlags{})
-		return &lineSource{lines: newLines(r, f.maxRecord), separator: []byte(f.keySeparator), structured: structured, defaults: d}, nil
+		return &lineSource{lines: newLines(textfile.NewReader(r), f.maxRecord), separator: []byte(f.keySeparator), structured: structured, defaults: d}, nil
 	case "ndjson":
-		return &ndjsonSource{lines: newLines(r, f.maxRecord), records: recordtext.NewReader(), defaults: d}, nil
+		return &ndjsonSource{lines: newLines(textfile.NewReader(r), f.maxRecord), records: recordtext.NewReader(), defaults: d}, nil
 	case "json":
-		return newJSONSource(r, d), nil
+		return newJSONSource(textfile.NewReader(r), d), nil
 	case "csv":
 		return &csvSource{in: r, flags: f.csv, defaults: d}, nil
 	case "raw":
@@ -91,16 +92,10 @@ func (l *lines) next() ([]byte, error) {
 	return l.s.Bytes(), nil
 }
 
-// nextFilled is next for input that is parsed. It skips a byte order mark, and blank lines that lack the separator.
+// nextFilled is next for input that is parsed. It skips blank lines that lack the separator.
 func (l *lines) nextFilled(separator []byte) ([]byte, error) {
 	for {
 		line, err := l.next()
-		if l.n == 1 {
-			if bytes.HasPrefix(line, []byte("\xff\xfe")) || bytes.HasPrefix(line, []byte("\xfe\xff")) {
-				return nil, errors.New("the input is UTF-16; save it as UTF-8")
-			}
-			line = bytes.TrimPrefix(line, recordtext.ByteOrderMark)
-		}
 		if err != nil || len(bytes.TrimSpace(line)) > 0 || len(separator) > 0 && bytes.Contains(line, separator) {
 			return line, err
 		}

@@ -16,7 +16,8 @@ func TestBlankLinesAreRecordsOnlyInPlainText(t *testing.T) {
 		{"", "s", "\ufeff1\r\n\r\n2\n \n", "0@1 =1;1@3 =2;"},
 		{":", "", "\ufeffk:v\n\n", "0@1 k=v;"},
 		{"\t", "", "\t\n\n", "0@1 =;"},
-		{":", "", "\xff\xfek\x00:\x00", "the input is UTF-16; save it as UTF-8"},
+		{":", "", "\xff\xfek\x00:\x00", "0@1 k=;"},
+		{"", "", "\ufeffa\r\n\ufeffb", "0@1 =a;1@2 =\ufeffb;"},
 	} {
 		f, cmd := produceFlags{format: "lines", maxRecord: 100, keySeparator: c.separator}, &cobra.Command{}
 		f.subjects.Register(cmd)

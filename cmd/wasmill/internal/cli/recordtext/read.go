@@ -50,9 +50,6 @@ func (r *Reader) Read(text []byte, line int) (Input, error) {
 	return r.in, err
 }
 
-// ByteOrderMark begins text that some programs write. JSON has none, and readers pass over it.
-var ByteOrderMark = []byte("\ufeff")
-
 // Input is one record of the input.
 type Input struct {
 	record.Record

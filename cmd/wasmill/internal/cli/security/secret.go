@@ -62,7 +62,7 @@ func (s secretCommands) set() *cobra.Command {
 		Use:   "set NAME",
 		Short: "Create or replace a secret",
 		Long: `Create or replace a secret. The value comes from --file, standard input or a prompt, and must be UTF-8.
-One trailing newline (LF or CRLF) is removed, unless --raw is set.`,
+A byte order mark and one trailing newline (LF or CRLF) are removed, unless --raw is set.`,
 		Example: "  openssl rand -hex 32 | wasmill secret set hmac-key\n  wasmill secret set key --file key.pem --raw",
 		Args:    cmdline.Args(1, 1),
 		RunE: s.run(func(ctx context.Context, c *client.Security, given []string) error {
@@ -78,6 +78,6 @@ One trailing newline (LF or CRLF) is removed, unless --raw is set.`,
 		}),
 	}
 	cmd.Flags().StringVar(&input.file, "file", "", "file with the value (default: standard input)")
-	cmd.Flags().BoolVar(&input.raw, "raw", false, "keep a trailing newline")
+	cmd.Flags().BoolVar(&input.raw, "raw", false, "keep a byte order mark and a trailing newline")
 	return cmd
 }

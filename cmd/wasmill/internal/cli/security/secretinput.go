@@ -12,6 +12,7 @@ import (
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/env"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 )
 
 // secretInput reads a password, token or secret from a file, a pipe or a prompt. No flag takes the value itself,
@@ -20,7 +21,7 @@ type secretInput struct {
 	what    string // for the prompt: "password"
 	file    string // empty or "-" for standard input
 	confirm bool   // a prompt asks twice
-	raw     bool   // keep a trailing newline
+	raw     bool   // keep a byte order mark and a trailing newline
 }
 
 func (in secretInput) read(ctx context.Context, s env.Streams) (value string, err error) {
@@ -31,6 +32,9 @@ func (in secretInput) read(ctx context.Context, s env.Streams) (value string, er
 		value, err = in.prompt(ctx, int(f.Fd()), s.Err)
 	default:
 		value, err = untilCancelled(ctx, func() (string, error) { return env.ReadSecret(s.In) })
+	}
+	if !in.raw {
+		value = string(textfile.Decode([]byte(value)))
 	}
 	if line, ok := strings.CutSuffix(value, "\n"); ok && !in.raw {
 		value = strings.TrimSuffix(line, "\r")

@@ -2,7 +2,6 @@ package specflags
 
 import (
 	"fmt"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 	"github.com/wasmill/wasmill/core/api/settings"
 )
 
@@ -105,7 +105,7 @@ func (f *flag) readFile() (string, error) {
 	if file == "" {
 		return "", nil
 	}
-	text, err := os.ReadFile(file)
+	text, err := textfile.Read(file)
 	if err == nil && len(text) == 0 { // an empty setting would trust the system's authorities
 		err = fmt.Errorf("%s is empty", file)
 	}

@@ -12,7 +12,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/cmdline"
-	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/recordtext"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -47,7 +46,6 @@ type stagesFile struct {
 // parsePipeline reads YAML or JSON: one document, without members that nobody knows.
 func parsePipeline(text []byte) (stagesFile, error) {
 	var f stagesFile
-	text = bytes.TrimPrefix(text, recordtext.ByteOrderMark)
 	if !bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) {
 		var err error
 		if text, err = yamlToJSON(text); err != nil {

@@ -26,7 +26,7 @@ func TestStageFilesAreReadExactly(t *testing.T) {
 	for name, tc := range map[string]struct{ text, config, fault string }{
 		"numbers":        {"stages:\n- module: m\n  config: {n: 12345678901234567890, x: 1.0}", `{"n":12345678901234567890,"x":1.0}`, ""},
 		"times and text": {"stages:\n- module: m\n  config: {d: 2026-01-02, s: 'yes', b: true, z: null}", `{"b":true,"d":"2026-01-02","s":"yes","z":null}`, ""},
-		"mark":           {"\ufeff" + `{"stages":[{"module":"m","config":{ "a": 1.0 }}]}`, `{ "a": 1.0 }`, ""},
+		"JSON":           {`{"stages":[{"module":"m","config":{ "a": 1.0 }}]}`, `{ "a": 1.0 }`, ""},
 		"two of YAML":    {"stages:\n- module: m\n---\nstages: []", "", "another document begins"},
 		"two of JSON":    {`{"stages":[{"module":"m"}]} {}`, "", "unexpected data after the first document"},
 		"repeated":       {"stages: []\nstages: []", "", "already defined"},

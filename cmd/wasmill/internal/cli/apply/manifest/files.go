@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 )
 
 // Limits of the input.
@@ -20,7 +22,7 @@ const (
 )
 
 func readLimited(r io.Reader, limit int64) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(r, limit+1))
+	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(r), limit+1))
 	if int64(len(text)) > limit {
 		return nil, fmt.Errorf("it is larger than the limit of %d MiB", limit>>20)
 	}

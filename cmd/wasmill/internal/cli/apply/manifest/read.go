@@ -77,9 +77,9 @@ func (e *Entry) ReadFile(name string) ([]byte, error) {
 	return readRegular(e.Path(name), maxAssetBytes)
 }
 
-// NormalizeText removes a byte order mark and Windows line ends, so that text is the same in every checkout.
+// NormalizeText removes Windows line ends, so that text is the same in every checkout.
 func NormalizeText(text []byte) []byte {
-	return bytes.ReplaceAll(bytes.TrimPrefix(text, []byte("\ufeff")), []byte("\r\n"), []byte("\n"))
+	return bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
 }
 
 // Manifest is the content of a set of files.
