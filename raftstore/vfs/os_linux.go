@@ -21,24 +21,31 @@ func (f *osFile) zeroRange(from, to int64) error {
 }
 
 func (f *osFile) DataEnd() (end int64, err error) {
+	known := false
 	err = f.control("seek", func(fd int) error { // nothing else uses the file's own position
-		for {
-			data, err := unix.Seek(fd, end, unix.SEEK_DATA)
-			if errors.Is(err, unix.ENXIO) { // there is none from here on
-				return nil
-			}
-			if err != nil {
-				return err
-			}
-			if end, err = unix.Seek(fd, data, unix.SEEK_HOLE); err != nil {
-				return err
-			}
-		}
+		end, known = dataEnd(func(from int64, whence int) (int64, error) { return unix.Seek(fd, from, whence) })
+		return nil
 	})
-	if errors.Is(err, unix.EINVAL) { // the file system does not know
+	if err != nil || !known {
 		return f.Size()
 	}
-	return end, err
+	return end, nil
+}
+
+// dataEnd skips from hole to hole. The end is not known if the file system refuses that, or if it reports data at the end of
+// the file, as some versions of gVisor and FUSE do.
+func dataEnd(seek func(from int64, whence int) (int64, error)) (end int64, known bool) {
+	for {
+		data, err := seek(end, unix.SEEK_DATA)
+		if err != nil {
+			return end, errors.Is(err, unix.ENXIO) // there is none from here on
+		}
+		hole, err := seek(data, unix.SEEK_HOLE)
+		if err != nil || hole <= end {
+			return 0, false
+		}
+		end = hole
+	}
 }
 
 func (f *osFile) SyncData() error {
