@@ -48,10 +48,11 @@ func (s *fileSender) SendFile(f *os.File, pos, size int64) error {
 		case err != nil:
 			return err
 		case errors.Is(failed, unix.EINTR):
-		case failed != nil:
-			return fmt.Errorf("send %s: %w", f.Name(), failed)
-		case n == 0:
-			return fmt.Errorf("send %s: the file ends at %d, before the batches", f.Name(), pos)
+		case failed != nil || n == 0: // some file systems refuse sendfile; the copy reports any other cause
+			if _, err := io.CopyN(s.socket, io.NewSectionReader(f, pos, end-pos), end-pos); err != nil {
+				return fmt.Errorf("send %s: %w", f.Name(), err)
+			}
+			return nil
 		default:
 			s.room -= int64(n)
 		}
