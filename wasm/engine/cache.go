@@ -32,7 +32,11 @@ func prepareCache(fsys vfs.FS, dir string) (usable bool, err error) {
 		return false, nil
 	}
 	// Nobody else may plant machine code. MkdirAll sets the mode of what it makes; this may be older.
-	if err := os.Chmod(dir, 0o700); err != nil {
+	err = os.Chmod(dir, 0o700)
+	if errors.Is(err, fs.ErrPermission) { // another user's code is not trusted
+		err = errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700))
+	}
+	if err != nil {
 		return false, fmt.Errorf("compile cache: %w", err)
 	}
 	return true, nil
