@@ -145,7 +145,8 @@ func (a *assembly) open(ctx context.Context) (err error) {
 	if err := a.firstPass(ctx); err != nil {
 		return err
 	}
-	if err := a.engine.SweepCache(a.meta.Image().HasHash); err != nil {
+	// The files decide, because the image of a cluster member lacks the latest modules until there is a leader.
+	if err := a.engine.SweepCache(a.files.Store.Has); err != nil {
 		a.logger.Warn("cannot remove unused compiled code; retrying at the next startup", "error", err)
 	}
 	return nil
