@@ -314,7 +314,7 @@ func (t *jsonTraits) add(s *jsonschema.Schema, seen map[*jsonschema.Schema]bool)
 			t.types[name] = true
 		}
 	}
-	if s.Enum != nil && !slices.ContainsFunc(s.Enum.Values, func(v any) bool { _, text := v.(string); return !text && v != nil }) {
+	if listsStrings(s) {
 		t.types["string"] = true
 	}
 	if s.Format != nil {
@@ -332,6 +332,9 @@ func (t *jsonTraits) add(s *jsonschema.Schema, seen map[*jsonschema.Schema]bool)
 	choices := slices.DeleteFunc(slices.Concat(s.AnyOf, s.OneOf), func(choice *jsonschema.Schema) bool {
 		return choice.Types != nil && slices.Equal(choice.Types.ToStrings(), []string{"null"})
 	})
+	if len(choices) > 1 && !slices.ContainsFunc(choices, func(choice *jsonschema.Schema) bool { return !listsStrings(choice) }) {
+		choices = choices[:1]
+	}
 	if len(choices) > 1 {
 		t.unclear, choices = t.unclear || s.Types == nil && len(s.Properties) == 0, nil
 	}
@@ -339,6 +342,12 @@ func (t *jsonTraits) add(s *jsonschema.Schema, seen map[*jsonschema.Schema]bool)
 	for _, part := range slices.Concat(s.AllOf, choices, []*jsonschema.Schema{s.Ref}) {
 		t.add(part, seen)
 	}
+}
+
+// listsStrings reports whether a subschema has a const or an enum, with only strings and null.
+func listsStrings(s *jsonschema.Schema) bool {
+	values := valuesOf(s)
+	return values != nil && !slices.ContainsFunc(values, func(v any) bool { _, text := v.(string); return !text && v != nil })
 }
 
 var jsonScalars = map[string]Kind{
