@@ -48,6 +48,9 @@ func KafkaOptions(d *Dialer, c api.KafkaConnection, s Secrets, identity AWSIdent
 			return nil, err
 		}
 		options = append(options, kgo.SASL(mechanism))
+		if hook, ok := mechanism.(kgo.HookBrokerConnect); ok {
+			options = append(options, kgo.WithHooks(hook))
+		}
 	}
 	return options, nil
 }

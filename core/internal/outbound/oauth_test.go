@@ -2,12 +2,16 @@ package outbound
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/wasmill/wasmill/core/api"
 )
@@ -88,6 +92,20 @@ func TestRejectedTokensAreReplacedWithBackoff(t *testing.T) {
 			t.Error("the pause outlasts a success")
 		}
 	})
+}
+
+func TestRefusalWithoutAChallengeReplacesTheToken(t *testing.T) {
+	var p provider
+	m := &bearerMechanism{tokens: p.source(t)}
+	for _, failure := range []error{nil, io.EOF, fmt.Errorf("unknown signing key: %w", kerr.SaslAuthenticationFailed), nil} {
+		if _, _, err := m.Authenticate(t.Context(), "a.test"); err != nil {
+			t.Fatal(err)
+		}
+		m.OnBrokerConnect(kgo.BrokerMetadata{}, 0, nil, failure)
+	}
+	if p.issued != 2 {
+		t.Errorf("%d tokens were issued, want 2", p.issued)
+	}
 }
 
 func TestTokenErrors(t *testing.T) {

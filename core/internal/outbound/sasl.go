@@ -2,10 +2,16 @@ package outbound
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"regexp"
 	"strings"
+	"sync/atomic"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/aws"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
@@ -86,7 +92,7 @@ func mechanismOf(d *Dialer, c api.KafkaConnection, s Secrets, identity AWSIdenti
 	switch c.SASL.Mechanism {
 	case api.SASLOAuthBearer:
 		tokens, err := NewTokenSource(d, c.SASL.OAuth.OAuth2, c.TLS, s)
-		return bearerMechanism{tokens, c.SASL.OAuth.Extensions}, err
+		return &bearerMechanism{tokens: tokens, extensions: c.SASL.OAuth.Extensions}, err
 	case api.SASLAWSMSKIAM:
 		return iamMechanism{*c.SASL.AWS, s, identity}, nil
 	case api.SASLScramSHA256:
@@ -101,20 +107,29 @@ func mechanismOf(d *Dialer, c api.KafkaConnection, s Secrets, identity AWSIdenti
 type bearerMechanism struct {
 	tokens     *TokenSource
 	extensions map[string]string
+	presented  atomic.Pointer[string] // the token of the latest login
 }
 
-func (bearerMechanism) Name() string { return api.SASLOAuthBearer }
+func (*bearerMechanism) Name() string { return api.SASLOAuthBearer }
 
 // Close implements sasl.ClosingMechanism. Other clients can continue to use the mechanism.
-func (m bearerMechanism) Close() { m.tokens.Close() }
+func (m *bearerMechanism) Close() { m.tokens.Close() }
 
-func (m bearerMechanism) Authenticate(ctx context.Context, host string) (sasl.Session, []byte, error) {
+func (m *bearerMechanism) Authenticate(ctx context.Context, host string) (sasl.Session, []byte, error) {
 	token, err := m.tokens.Token(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
+	m.presented.Store(&token)
 	_, message, err := oauth.Auth{Token: token, Extensions: m.extensions}.AsMechanism().Authenticate(ctx, host)
 	return bearerSession{m.tokens, token}, message, err
+}
+
+// OnBrokerConnect implements kgo.HookBrokerConnect. A session never sees a refusal that comes without a challenge.
+func (m *bearerMechanism) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	if token := m.presented.Load(); token != nil && errors.Is(err, kerr.SaslAuthenticationFailed) {
+		m.tokens.Reject(*token)
+	}
 }
 
 type bearerSession struct {
