@@ -58,6 +58,10 @@ func TestChartGrowsFromOneBroker(t *testing.T) {
 		}
 		return nil
 	})
+	const belowAnother = "helm upgrade wasmill docs/deploy/chart --reuse-values --dry-run=server --set replicas=4"
+	_, err := n.run(belowAnother)
+	check(t, expectText(err, "wasmill-2 is not ready"))
+	must(n.run(belowAnother + ",upgradeUnready=true"))(t)
 	must(n.upgrade("--set settings.move-rate=1MiB"))(t)
 	if want := []string{"wasmill-2", "wasmill-2", "wasmill-1", "wasmill-0"}; !slices.Equal(n.started, want) {
 		t.Errorf("the upgrades started %v", n.started)

@@ -108,6 +108,7 @@ tolerations: []
 # For the brokers' pods.
 oneBrokerPerNode: true # disable it only for a trial
 minReadySeconds: 10
+upgradeUnready: false # upgrade although a pod is not ready, which can stop a second broker
 terminationGracePeriodSeconds: 60 # half of it is the broker's shutdown-timeout
 serviceAccountName: ""
 priorityClassName: ""

@@ -100,6 +100,17 @@
 {{- if and (gt (int .replicas) 1) (eq (int $v.replicas) 1) }}
 {{- $faults = append $faults "replicas: a cluster cannot shrink to one broker, because its topics need three; restore a backup instead" }}
 {{- end }}
+{{- /* Kubernetes restarts the pods from the last one down, and waits only for those that it has passed. */}}
+{{- range $n := until (int (min .replicas (sub $v.replicas 1))) }}
+{{- $pod := printf "%s-%d" $name $n }}
+{{- $ready := $v.upgradeUnready }}
+{{- range lookup "v1" "Pod" $.Release.Namespace $pod | dig "status" "conditions" list }}
+{{- $ready = or $ready (and (eq .type "Ready") (eq .status "True")) }}
+{{- end }}
+{{- if not $ready }}
+{{- $faults = append $faults (printf "upgradeUnready: %s is not ready, and an upgrade would stop a second broker; repair the pod, or set this value if the upgrade is the repair" $pod) }}
+{{- end }}
+{{- end }}
 {{- $args := (first .template.spec.containers).args | default list }}
 {{- $flips := ne (has "--tls-dir=/etc/wasmill/tls" $args) $v.tls.enabled }}
 {{- if and $flips (gt (int .replicas) 1) (not $v.tls.migrating) (not (has "--allow-plaintext=all" $args)) }}
