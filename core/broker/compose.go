@@ -315,6 +315,7 @@ func (a *assembly) composeCluster() {
 		Catalog: a.catalog, Fresh: a.fresh, Changes: a.changes, Modules: a.modules, Repairer: a.repairer,
 		Succession: a.succession, Mover: mover, Elector: a.elector, Balancer: balancer, Logger: a.logger,
 		Tasks: &a.tasks, Lifetime: a.ctx, Deadlines: a.maintenance.Deadlines, Topics: a.topics,
+		CheckKeys: a.security.secrets.CheckKeys,
 	}
 	balancer.Usage = a.cluster.Usage
 	a.locator = &cluster.Locator{

@@ -93,6 +93,9 @@ func TestSecretKeyLifecycle(t *testing.T) {
 	cliOutput(t, b, "source", "resume", "shop")
 	wantText(t, cliFailure(t, b, "status", "--skip-transforms"), "cannot decrypt secrets")
 	wantText(t, cliFailure(t, b, "pipeline", "set", "hooks", "--stage", `redact,secret.key=token,config={"hash":["to"]}`), "does not have")
+	if ready := call(t, b, "GET", "/readyz", nil); ready.Status != http.StatusServiceUnavailable {
+		t.Errorf("without the key, the readiness probe gets %+v", ready)
+	}
 	produce(t, b.Client(t), "raw", 0, `{"by":"ann"}`)
 	if read := call(t, b, "GET", "/v1/topics/masked/partitions/0/records", nil); read.Status != http.StatusServiceUnavailable {
 		t.Errorf("without the key, a read of the view gets %+v", read)

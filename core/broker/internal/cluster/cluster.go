@@ -56,6 +56,7 @@ type Service struct {
 	MinReplication admin.MinReplication // also the number of brokers that must remain
 
 	Original    func() error // fails if the data directory is a copy
+	CheckKeys   func() error // fails if this broker cannot decrypt a secret
 	TierProblem func() error // why this broker cannot use the tier store
 
 	catchUp catchUp

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -76,7 +77,7 @@ func (svc *Service) readiness() error {
 		return errcode.New(errcode.NotLeaderOrFollower, "the broker is catching up: %d of its replicas are behind; retry", n).
 			With("catching_up_replicas", n)
 	}
-	return svc.storageFailure()
+	return cmp.Or(svc.CheckKeys(), svc.storageFailure())
 }
 
 // storageFailure is nil unless every replica here has failed.

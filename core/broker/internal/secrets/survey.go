@@ -83,6 +83,14 @@ func missingKeys(secrets []*metadata.Secret, keys []string) []string {
 	return slices.DeleteFunc(keysInUse(secrets), func(id string) bool { return slices.Contains(keys, id) })
 }
 
+// CheckKeys fails if this broker cannot decrypt a secret.
+func (s *Service) CheckKeys() error {
+	if missing := missingKeys(s.Meta.Image().Access().Secrets(), s.Keys.IDs()); len(missing) > 0 {
+		return errcode.New(errcode.ModuleUnavailable, "the broker cannot decrypt secrets; restart it with key %s", missing[0])
+	}
+	return nil
+}
+
 // isOff reports whether the cluster has neither keys nor encrypted secrets.
 func (v survey) isOff() bool {
 	hasKey := func(id raft.ServerID) bool { return len(v.reports[id].Keys) > 0 }
