@@ -15,7 +15,7 @@ const (
 	OnErrorSkip       OnError = "skip"        // pass the record on unchanged
 	OnErrorDrop       OnError = "drop"        // leave the record out
 	OnErrorDeadLetter OnError = "dead_letter" // send it to the dead-letter topic with headers that say why
-	OnErrorPause      OnError = "pause"       // stop before the record, also if the module rejects it (derivations only)
+	OnErrorPause      OnError = "pause"       // stop before the record, also if the module rejects it (views and derivations)
 )
 
 // StageLimits bound one stage. Zero means the broker's default.
@@ -34,10 +34,12 @@ type Stage struct {
 	Module  string `json:"module"`                                  // A name or, in a request, name@version.
 	Version int    `json:"version,omitempty" schema:"format=int32"` // The newest when absent.
 	// Any JSON; passed to the module's init.
-	Config          json.RawMessage `json:"config,omitempty" schema:"nullable"`
-	OnError         OnError         `json:"on_error,omitempty" schema:"constants=OnError empty"`
-	DeadLetterTopic string          `json:"dead_letter_topic,omitempty"`
-	Limits          StageLimits     `json:"limits,omitzero"`
+	Config json.RawMessage `json:"config,omitempty" schema:"nullable"`
+	// Default: dead_letter with a dead_letter_topic; otherwise reject in a write pipeline, and pause elsewhere.
+	OnError OnError `json:"on_error,omitempty" schema:"constants=OnError empty"`
+	// Created if it is missing. Default: dead-letters.derivation.NAME or dead-letters.pipeline.TOPIC.
+	DeadLetterTopic string      `json:"dead_letter_topic,omitempty"`
+	Limits          StageLimits `json:"limits,omitzero"`
 	// Which of clock, log, metrics, principal, random, state and tables the module may import; all when absent.
 	Capabilities []string `json:"capabilities,omitzero"`
 	// Other topics that the stage may write to: names, or prefixes that end in *. All when absent, none when empty.
@@ -197,8 +199,26 @@ type View struct {
 	// One for each stage; absent when this broker has not loaded the pipeline.
 	Stats   []StageStats `json:"stats,omitempty"`
 	Account *Account     `json:"account,omitempty"`
+	// The record at which a reader was last stopped. Absent once a read passes it, and 24 hours after a read last met it.
+	Stop  *ViewStop  `json:"stop,omitempty"`
+	Skips []ViewSkip `json:"skips,omitempty"` // The records that it omits instead of stopping.
 	// In the response to a PUT: where the stages do not fit the topic's schema or records.
 	Warnings []string `json:"warnings,omitempty"`
+}
+
+// ViewStop is a record at which on_error=pause stops the readers of a view.
+type ViewStop struct {
+	Partition int32     `json:"partition" schema:"min=0"`
+	Offset    int64     `json:"offset" schema:"min=0"`
+	At        time.Time `json:"at"`               // When a read last met it.
+	Stage     string    `json:"stage,omitempty"`  // For example "stage 1 (validate@2)".
+	Reason    string    `json:"reason,omitempty"` // At most 256 bytes. It needs read on the view's topic.
+}
+
+// ViewSkip is the body of POST /v1/views/{view}/skips.
+type ViewSkip struct {
+	Partition int32 `json:"partition" schema:"min=0"`
+	Offset    int64 `json:"offset" schema:"min=0"`
 }
 
 // ViewList is the response to GET /v1/views.
@@ -235,8 +255,12 @@ type DerivationChange struct {
 	Paused    *bool  `json:"paused,omitempty" schema:"nullable"`
 	StartFrom string `json:"start_from,omitempty"` // The position to restart from, as in DerivationSpec.
 	// Also restart at records that were stored before a deployment moved a mask upstream.
-	AllowMixed bool        `json:"allow_mixed,omitempty"`
-	Skip       *RecordSkip `json:"skip,omitempty"`
+	AllowMixed bool `json:"allow_mixed,omitempty"`
+	// Also restart if that deletes state which the source's records may not rebuild.
+	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
+	// Also restart if a stateful derivation or a sink would get the output a second time.
+	AllowDuplicates bool        `json:"allow_duplicates,omitempty"`
+	Skip            *RecordSkip `json:"skip,omitempty"`
 }
 
 // RecordPosition names a record of a derivation's source topic.

@@ -331,7 +331,7 @@ func (b *Broker) AlterDerivation(
 		return nil, err
 	}
 	d, err := b.derivations.AlterDerivation(ctx, name, change, expected)
-	return b.redact.Derivation(ctx, access.Warner(b.redact).Derivation(ctx, d)), err
+	return b.redact.Derivation(ctx, access.Warner(b.redact).Derivation(ctx, d)), b.redact.Refusal(ctx, err)
 }
 
 // Derivations lists the derivations by name with their progress.

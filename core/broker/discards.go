@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
@@ -37,4 +38,12 @@ func (d Discards) AcknowledgeView(ctx context.Context, name string) error {
 	}
 	request.LogCall(ctx, b.logger, "discarded records acknowledged", "view", name, "records", v.Account.Discarded.Records)
 	return b.transforms.Accounts.Acknowledge(ctx, admin.Discarder{View: name})
+}
+
+// SkipInView makes a view omit a record at which it would stop its readers.
+func (d Discards) SkipInView(ctx context.Context, name string, skip api.ViewSkip) error {
+	if err := d.Broker.guard.Allow(ctx, auth.Alter, auth.View.Named(name)); err != nil {
+		return err
+	}
+	return d.Broker.transforms.SkipInView(ctx, name, skip)
 }

@@ -302,6 +302,7 @@ func discardRoutes(b *broker.Broker) []*wire.Route {
 	return onlyIf(b != nil, []*wire.Route{
 		{Method: post, Pattern: topicPath + "/pipeline/acknowledge", Handle: h.AcknowledgePipeline},
 		{Method: post, Pattern: "/v1/views/{view}/acknowledge", Handle: h.AcknowledgeView},
+		{Method: post, Pattern: "/v1/views/{view}/skips", Handle: h.SkipInView},
 	})
 }
 

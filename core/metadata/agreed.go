@@ -68,6 +68,7 @@ var agreedSince = map[string]map[int]int{
 	"set_pipeline":          {2: 2, 3: 2, 4: 3, 5: 4, 6: 7, 7: 8, 8: 9, 9: 11, 10: 15, 11: 19, 12: 21},
 	"delete_pipeline":       {2: 2},
 	"put_view":              {2: 2, 3: 2, 4: 4, 5: 7, 6: 8, 7: 10, 8: 11, 9: 15, 10: 21},
+	"skip_in_view":          {1: 21},
 	"delete_view":           {2: 2},
 	"put_derivation":        {2: 2, 3: 2, 4: 2, 5: 3, 6: 4, 7: 7, 8: 8, 9: 10, 10: 11, 11: 15, 12: 16, 13: 19, 14: 21},
 	"alter_derivation":      {1: 3, 2: 15, 3: 16},

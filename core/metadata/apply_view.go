@@ -40,6 +40,9 @@ func (c PutView) apply(next *Image, at time.Time) (Result, error) {
 	} else if c.ReusesName {
 		v.FirstVersion = v.Version
 	}
+	if old != nil && old.Topic == c.Topic {
+		v.Skips = old.Skips
+	}
 	next.views = next.views.With(c.Name, v)
 	next.names = next.names.With(collisionKey(c.Name), c.Name)
 	return Result{Changed: true, Created: old == nil, View: v}, nil

@@ -224,7 +224,7 @@ func (c DeletePipeline) kind() (string, int) { return "delete_pipeline", since(2
 func (c PutView) kind() (string, int) {
 	return "put_view", max(since(2, c.Expected != nil), since(3, limitFuel(c.Stages)), since(4, grant(c.Stages)),
 		since(5, secured(c.Stages)), since(6, decodes(c.Stages)), since(7, c.ReusesName), since(8, needsTableVersion(c.Stages)),
-		since(9, prunes(c.Stages)))
+		since(9, prunes(c.Stages)), since(10, slices.ContainsFunc(c.Stages, func(s Stage) bool { return s.OnError == abi.OnErrorPause })))
 }
 func (c DeleteView) kind() (string, int) { return "delete_view", since(2, c.Expected != nil) }
 func (c DeleteDerivation) kind() (string, int) {

@@ -31,6 +31,10 @@ func DefaultPolicy(place abi.Place, name string, onError abi.OnError, topic stri
 	switch {
 	case onError == "" && topic != "":
 		onError = abi.OnErrorDeadLetter
+	case onError == "" && place == abi.PlaceWrite:
+		onError = abi.OnErrorReject
+	case onError == "":
+		onError = abi.OnErrorPause
 	case onError == abi.OnErrorDeadLetter && topic == "":
 		topic = DefaultDeadLetterTopic(place, name)
 	}

@@ -10,6 +10,7 @@ var decoders = map[string]func([]byte) (Command, error){
 	"set_pipeline":          decodeAs[SetPipeline],
 	"delete_pipeline":       decodeAs[DeletePipeline],
 	"put_view":              decodeAs[PutView],
+	"skip_in_view":          decodeAs[SkipInView],
 	"delete_view":           decodeAs[DeleteView],
 	"put_derivation":        decodeAs[PutDerivation],
 	"alter_derivation":      decodeAs[AlterDerivation],

@@ -179,6 +179,8 @@ type View struct {
 	// FirstVersion is the version at which a view with a reused name was created; lower versions belong to deleted
 	// views. It is 0 for the first view of a name, and for views that were created before WatermarkVersion.
 	FirstVersion uint64 `json:"first_version,omitempty"`
+	// Skips stay as long as the view reads the same topic. They need DefaultsVersion.
+	Skips []ViewSkip `json:"skips,omitempty"`
 }
 
 // Derivation continuously runs a topic's records through a pipeline into other topics.

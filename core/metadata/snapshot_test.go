@@ -273,6 +273,7 @@ func TestCommandGolden(t *testing.T) {
 	commands = append(commands, NoteStrays{ID: 1, Version: 2, RuledOut: Murmur2, Foreign: true},
 		OrderRows{Name: "d", Version: 2, Grouping: Grouping{Stage: 1, By: GroupByKey, Orders: true, Merged: true}, Late: true})
 	commands = append(commands, SetMaintenance{ID: "1", Enabled: true}, NoteDueHeader{Topic: 1})
+	commands = append(commands, SkipInView{Name: "v", Expected: 1, Skip: ViewSkip{Partition: 2, Offset: 3}, LogStart: 1})
 	var lines bytes.Buffer
 	seen := map[string]bool{}
 	for _, c := range commands {

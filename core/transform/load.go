@@ -38,8 +38,9 @@ type Spec struct {
 	AdHoc      bool // it belongs to one fetch
 	// Candidate is tried beside the stages, of which there may be none then; nil for nothing.
 	Candidate *metadata.Candidate
-	AllWrites bool // as in metadata.Pipeline
-	Pinned    bool // the stages have passed Loader.PinSchemas
+	Skips     []metadata.ViewSkip // of a view
+	AllWrites bool                // as in metadata.Pipeline
+	Pinned    bool                // the stages have passed Loader.PinSchemas
 	// Shuffle loads only the head of a repartitioned derivation, or with Tail only its tail.
 	Shuffle *metadata.Shuffle
 	Tail    bool
@@ -103,7 +104,7 @@ func (l *Loader) Load(ctx context.Context, spec Spec) *Pipeline {
 		return spec.Unloaded(err)
 	}
 	if spec.Place == abi.PlaceView {
-		p.views = l.views
+		p.views, p.stops.skips = l.views, spec.Skips
 	}
 	return p
 }

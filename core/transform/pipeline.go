@@ -42,6 +42,7 @@ type Pipeline struct {
 	bypassed  atomic.Int64 // see NoteBypass
 	ledger    account.Ledger
 
+	stops       ViewStops
 	views       *viewCache // nil unless this is a stored view
 	sharedUntil time.Time  // results are cached until then; guarded by views.mu
 }
@@ -196,6 +197,10 @@ func (p *Pipeline) Run(ctx context.Context, in pipeline.Input, out *pipeline.Res
 	if in.Place == abi.PlaceWrite {
 		in.Principal = auth.PrincipalOf(ctx)
 	}
+	serves := in.Place == abi.PlaceView && in.Trial == nil
+	if serves {
+		in.Waive = p.stops.waiver(&in)
+	}
 	ctx = metered(ctx)
 	defer p.guard(ctx, &in).close()
 	var err error
@@ -203,6 +208,12 @@ func (p *Pipeline) Run(ctx context.Context, in pipeline.Input, out *pipeline.Res
 		err = p.rollout.Run(ctx, in, out)
 	} else {
 		err = p.run.Run(ctx, in, out)
+	}
+	if err == nil && serves {
+		if !out.OnlyFiltered() {
+			p.run.FailExtras(out, extrasMessage, in.Waive)
+		}
+		p.stops.note(&in, out)
 	}
 	// Each stage routes from all records before the next stage runs, which would make the order depend on the batching.
 	if err == nil && !slices.IsSortedFunc(out.Routed, bySource) {

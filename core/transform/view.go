@@ -21,6 +21,7 @@ type Read struct {
 	Name      string // the topic or view that is read, as the pipeline sees it
 	Partition int32
 	Source    string // the topic's partition, for errors
+	AdHoc     bool   // the pipeline is the reader's own
 	Limit     int    // bytes after which no further batch is run
 	// Until is the time after which no further batch is run; zero for none. The first batch is always run.
 	Until time.Time
@@ -32,7 +33,7 @@ const maxViewBatch = 16 << 20
 // Through appends to dst what the pipeline leaves of batches, until Limit bytes have been added. next is the
 // offset after the last record that was run, or from when none was; it may lie within a batch. Offsets stay the
 // source's. What was appended before an error is sound. If dst is empty and the pipeline changes nothing, nothing is copied:
-// out is the beginning of batches.
+// out is the beginning of batches. At a record that on_error=pause stops at, next is its offset and the error INVALID_RECORD.
 func (r Read) Through(ctx context.Context, budget *record.Budget, dst, batches []byte, from int64) (out []byte, next int64, err error) {
 	x := GetTransformer()
 	defer PutTransformer(x)
@@ -86,7 +87,8 @@ func (r Read) batch(ctx context.Context, budget *record.Budget, x *Transformer, 
 // batch depend on the reader's offset and limit, and a failure can be temporary.
 func (x *Transformer) repeatable() bool {
 	failed := func(v pipeline.Verdict) bool { return v.Failed }
-	return x.start == 0 && x.end == len(x.decoded.Records) && !slices.ContainsFunc(x.Result.Verdicts, failed)
+	return x.start == 0 && x.end == len(x.decoded.Records) && !slices.ContainsFunc(x.Result.Verdicts, failed) &&
+		firstPause(&x.Result, 0) == nil
 }
 
 // viewed is what a read has made of its batches so far. They are not copied until the pipeline changes one.
@@ -152,13 +154,24 @@ func (r Read) through(ctx context.Context, x *Transformer, v *viewed, from int64
 	}
 	x.Begin(v.built, RebuildOptions{MaxBatchBytes: maxViewBatch, FirstOnly: true})
 	behind := func() int64 { return batch.BaseOffset() + int64(x.Behind()) }
-	for x.Built() < r.Limit && x.Next() {
+	var stop error
+	for stop == nil && x.Built() < r.Limit && x.Next() {
 		if behind() <= from {
 			x.Skip()
 			continue
 		}
-		if err := x.Run(ctx, r.Pipeline, in); err != nil {
+		stopped, err := r.runToPause(ctx, x, in, from)
+		if err != nil {
 			return from, codedError(err, "read %s through %q: %w", r.Source, r.Name, err).InStorage()
+		}
+		if stopped {
+			stop = r.stopError(behind())
+		}
+		if stopped && (x.end == 0 || batch.BaseOffset()+int64(x.delta(x.end-1)) < from) { // nothing precedes the record
+			return behind(), stop
+		}
+		if x.start == x.end {
+			break
 		}
 		v.repeatable = x.repeatable()
 		r.count(x, from)
@@ -171,21 +184,39 @@ func (r Read) through(ctx context.Context, x *Transformer, v *viewed, from int64
 	if err := v.add(x); err != nil {
 		return from, fmt.Errorf("read %s: %w", r.Source, err)
 	}
-	return behind(), nil
+	return behind(), stop
+}
+
+// runToPause runs the part at hand. If a record from an offset on pauses the read, it ends the part before that record, and
+// runs the shorter part unless that is empty.
+func (r Read) runToPause(ctx context.Context, x *Transformer, in Input, from int64) (stopped bool, _ error) {
+	for x.start < x.end {
+		end := x.end
+		if err := x.Run(ctx, r.Pipeline, in); err != nil {
+			return false, err
+		}
+		pause := firstPause(&x.Result, x.firstFrom(from))
+		if pause == nil {
+			return stopped && x.end == end, nil // if Run has halved the part, the record is not next
+		}
+		x.end, x.pending, stopped = x.start+pause.Source, x.pending[:0], true
+	}
+	return stopped, nil
+}
+
+// firstFrom returns the index of the first record of the part at hand that is not before an offset.
+func (x *Transformer) firstFrom(offset int64) (first int) {
+	records, base := x.Records(), x.decoded.Batch().BaseOffset()
+	for first < len(records) && base+int64(records[first].OffsetDelta) < offset {
+		first++
+	}
+	return first
 }
 
 // count adds the records of the last run, from an offset on, to the account of the view.
 func (r Read) count(x *Transformer, from int64) {
 	var t account.Tally
-	records, base := x.Records(), x.decoded.Batch().BaseOffset()
-	first := 0
-	for first < len(records) && base+int64(records[first].OffsetDelta) < from {
-		first++
-	}
-	if !x.Result.OnlyFiltered() {
-		r.Pipeline.run.FailExtras(&x.Result, "a view returns only the first of the records that a stage makes from one; split in a derivation")
-	}
-	t.AddResult(&x.Result, first, len(records))
+	t.AddResult(&x.Result, x.firstFrom(from), len(x.Records()))
 	r.Pipeline.Count(t)
 }
 

@@ -37,19 +37,18 @@ const (
 	OnErrorSkip       OnError = "skip"        // the record passes the stage unchanged
 	OnErrorDrop       OnError = "drop"        // the record is left out
 	OnErrorDeadLetter OnError = "dead_letter" // the record goes to the dead-letter topic; so do records that the module rejects
-	OnErrorPause      OnError = "pause"       // the derivation stops before the record, also if the module rejects it
+	OnErrorPause      OnError = "pause"       // the derivation or the reader stops before the record, also if the module rejects it
 )
 
-// policies are the on_error values that are possible in a place; the first is the default. A read and a
-// derivation have no producer to inform, and their source keeps the record, so they leave it out rather
-// than let it pass untransformed: the transform may be what hides a secret. A view cannot write.
+// policies are the on_error values that are possible in a place. The first applies to a stage without one, as in the commands of
+// releases up to 0.5.0; a broker stores metadata.DefaultPolicy instead. A view cannot write.
 var policies = [...][]OnError{
 	PlaceWrite:      {OnErrorReject, OnErrorSkip, OnErrorDrop, OnErrorDeadLetter},
-	PlaceView:       {OnErrorDrop, OnErrorSkip},
+	PlaceView:       {OnErrorDrop, OnErrorSkip, OnErrorPause},
 	PlaceDerivation: {OnErrorDrop, OnErrorSkip, OnErrorDeadLetter, OnErrorPause},
 }
 
-// Policy checks a stage's on_error and dead-letter topic for a place, and fills in the default for an
+// Policy checks a stage's on_error and dead-letter topic for a place, and fills in an
 // empty on_error. It does not look at the topic's name, nor whether the topic exists.
 func (p Place) Policy(onError OnError, deadLetterTopic string) (OnError, error) {
 	if int(p) >= len(policies) {

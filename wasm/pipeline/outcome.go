@@ -1,6 +1,10 @@
 package pipeline
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/wasmill/wasmill/wasm/abi"
+)
 
 // Outcome is the one result that an input record is counted under. If the parts of a split record have different
 // outcomes, the record has the greatest.
@@ -64,16 +68,29 @@ func (r *Result) Waive(f *Fault) {
 	r.Own = slices.DeleteFunc(r.Own, func(e Emitted) bool { return e.Source == f.Source })
 }
 
-// FailExtras counts each input record that p has turned into several as failed and discarded, for a caller that can
-// deliver only the first.
-func (p *Pipeline) FailExtras(r *Result, message string) {
+// FailExtras fails each input record that p has turned into several, for a view, which can deliver only the first. Under
+// on_error=pause, it also removes that first record. waive is Input.Waive.
+func (p *Pipeline) FailExtras(r *Result, message string, waive func(source int) (string, bool)) {
+	removed := false
 	for i := range r.Own {
-		if e := &r.Own[i]; e.Extra && !r.Own[i-1].Extra {
-			stage := max(r.Verdicts[e.Source].Stage, 0)
-			r.Faults = append(r.Faults, Fault{
-				Source: e.Source, Stage: stage, Module: p.StageName(stage), Outcome: OutcomeFailed, Message: message, Discarded: true,
-			})
-			r.raise(e.Source, OutcomeFailed)
+		e := &r.Own[i]
+		if !e.Extra || r.Own[i-1].Extra {
+			continue
 		}
+		v := &r.Verdicts[e.Source]
+		stage := max(v.Stage, 0)
+		f := Fault{Source: e.Source, Stage: stage, Module: p.StageName(stage), Outcome: OutcomeFailed, Message: message, Discarded: true}
+		if p.stages[stage].policy == abi.OnErrorPause {
+			if waive != nil {
+				_, f.Waived = waive(e.Source)
+			}
+			f.Discarded, f.Paused = false, !f.Waived
+			v.Kind, v.Discarded, removed = Dropped, f.Paused, true
+		}
+		r.Faults = append(r.Faults, f)
+		r.raise(e.Source, OutcomeFailed)
+	}
+	if removed {
+		r.Own = slices.DeleteFunc(r.Own, func(e Emitted) bool { return r.Verdicts[e.Source].Kind == Dropped })
 	}
 }

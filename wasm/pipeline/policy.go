@@ -137,8 +137,11 @@ func (r *run) refuseRecord(i int, c cause) {
 func (r *run) discard(i int, c cause) {
 	paused := (r.current.policy == abi.OnErrorPause || c.limit) && !c.waived
 	r.note(i, c.code, c.message)
-	r.fault(i, Fault{Outcome: c.outcome, Message: c.message, Discarded: !paused, Paused: paused, Waived: c.waived, Limit: c.limit})
-	r.out.Verdicts[r.source(i)].Discarded = true
+	omitted := c.waived && r.pipeline.place == abi.PlaceView // as if filtered, so that queues and sinks pass it too
+	r.fault(i, Fault{Outcome: c.outcome, Message: c.message, Discarded: !paused && !omitted, Paused: paused, Waived: c.waived, Limit: c.limit})
+	if !omitted {
+		r.out.Verdicts[r.source(i)].Discarded = true
+	}
 	switch {
 	case c.outcome == OutcomeRejected:
 		r.outcome.Rejected++

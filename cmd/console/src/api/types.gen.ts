@@ -862,6 +862,10 @@ export interface DerivationChange {
   start_from?: string;
   /** Also restart at records that were stored before a deployment moved a mask upstream. */
   allow_mixed?: boolean;
+  /** Also restart if that deletes state which the source's records may not rebuild. */
+  allow_data_loss?: boolean;
+  /** Also restart if a stateful derivation or a sink would get the output a second time. */
+  allow_duplicates?: boolean;
   skip?: RecordSkip;
 }
 
@@ -947,7 +951,7 @@ export interface DryRunRequest {
   place?: "" | "write" | "view" | "derivation" | null;
   /** Any JSON. */
   config?: unknown;
-  /** reject: the producer learns which record and why (write pipelines only). skip: pass the record on unchanged. drop: leave the record out. dead_letter: send it to the dead-letter topic with headers that say why. pause: stop before the record, also if the module rejects it (derivations only). */
+  /** reject: the producer learns which record and why (write pipelines only). skip: pass the record on unchanged. drop: leave the record out. dead_letter: send it to the dead-letter topic with headers that say why. pause: stop before the record, also if the module rejects it (views and derivations). */
   on_error?: "" | "reject" | "skip" | "drop" | "dead_letter" | "pause" | null;
   /** The topic for on_error dead_letter. */
   dead_letter_topic?: string | null;
@@ -2307,8 +2311,9 @@ export interface Stage {
   version?: number;
   /** Any JSON; passed to the module's init. */
   config?: unknown;
-  /** reject: the producer learns which record and why (write pipelines only). skip: pass the record on unchanged. drop: leave the record out. dead_letter: send it to the dead-letter topic with headers that say why. pause: stop before the record, also if the module rejects it (derivations only). */
+  /** Default: dead_letter with a dead_letter_topic; otherwise reject in a write pipeline, and pause elsewhere. reject: the producer learns which record and why (write pipelines only). skip: pass the record on unchanged. drop: leave the record out. dead_letter: send it to the dead-letter topic with headers that say why. pause: stop before the record, also if the module rejects it (views and derivations). */
   on_error?: "" | "reject" | "skip" | "drop" | "dead_letter" | "pause";
+  /** Created if it is missing. Default: dead-letters.derivation.NAME or dead-letters.pipeline.TOPIC. */
   dead_letter_topic?: string;
   limits?: StageLimits;
   /** Which of clock, log, metrics, principal, random, state and tables the module may import; all when absent. */
@@ -2673,6 +2678,10 @@ export interface View {
   /** One for each stage; absent when this broker has not loaded the pipeline. */
   stats?: StageStats[];
   account?: Account;
+  /** The record at which a reader was last stopped. Absent once a read passes it, and 24 hours after a read last met it. */
+  stop?: ViewStop;
+  /** The records that it omits instead of stopping. */
+  skips?: ViewSkip[];
   /** In the response to a PUT: where the stages do not fit the topic's schema or records. */
   warnings?: string[];
 }
@@ -2682,11 +2691,29 @@ export interface ViewList {
   views: View[];
 }
 
+/** ViewSkip is the body of POST /v1/views/{view}/skips. */
+export interface ViewSkip {
+  partition: number;
+  offset: Int;
+}
+
 /** ViewSpec is the body of PUT /v1/views/{view}. */
 export interface ViewSpec {
   topic: string;
   /** The stages in order. */
   stages: Stage[] | null;
+}
+
+/** ViewStop is a record at which on_error=pause stops the readers of a view. */
+export interface ViewStop {
+  partition: number;
+  offset: Int;
+  /** When a read last met it. */
+  at: string;
+  /** For example "stage 1 (validate@2)". */
+  stage?: string;
+  /** At most 256 bytes. It needs read on the view's topic. */
+  reason?: string;
 }
 
 /** WebhookReceipt is the response to a webhook. */

@@ -59,7 +59,7 @@ const discardRemedies: Record<TransformKind, string> = {
   pipeline: "Fix the stage. The on_error policies reject and dead_letter prevent such losses.",
   view: "The topic still has the records. Fix the stage and read them again.",
   derivation:
-    "Fix the stage and replay the records. The on_error policies pause and dead_letter prevent such losses. " +
+    "Fix the stage, and remove its on_error policy so that it pauses instead. The source still has the records. " +
     "To accept the loss, pause and resume the derivation.",
 };
 

@@ -15,7 +15,7 @@ const policies = [
   ["drop", "Drop the record"],
   ["skip", "Pass it on unchanged"],
   ["dead_letter", "Dead-letter it"],
-  ["pause", "Pause the derivation"],
+  ["pause", "Pause before it"],
 ];
 
 export function OptionsForm({ stage, place, proposed, onChange }: Props & { place: Place; proposed?: Policy }) {

@@ -110,9 +110,9 @@ export function scriptText(script: string): string {
   return script.endsWith("\n") ? script : script + "\n";
 }
 
-/** Whether a place has an on_error policy. Only a producer can be told of a rejection, and only a derivation can wait. */
+/** Whether a place has an on_error policy. Only a producer can be told of a rejection, and a producer cannot wait. */
 export function allowsPolicy(place: Place, policy: string | undefined): boolean {
-  return !((policy === "reject" && place !== "write") || (policy === "pause" && place !== "derivation"));
+  return !((policy === "reject" && place !== "write") || (policy === "pause" && place === "write"));
 }
 
 /** Replaces the policies that are unset, or that the place lacks, with `proposed`. Only a derivation keeps stage ids. */

@@ -113,6 +113,10 @@ func (r Redactor) View(ctx context.Context, v *api.View) *api.View {
 		s.apply(&v.Stages, v.Failures)
 		s.account(v.Account)
 		hide(&v.Error, s.stages)
+		if v.Stop != nil {
+			hide(&v.Stop.Stage, s.stages)
+			hide(&v.Stop.Reason, s.records)
+		}
 	}
 	return v
 }

@@ -76,7 +76,10 @@ func (t Transforms) AlterDerivation(ctx context.Context, name string, change api
 	case writesLetter && d == nil: // a newer image could have it, and its source would go unchecked
 		return errcode.New(errcode.UnknownDerivation, "there is no derivation %q", name)
 	case writesLetter:
-		return t.derive(ctx, d, change.Skip.DeadLetterTopic)
+		if err := t.derive(ctx, d, change.Skip.DeadLetterTopic); err != nil {
+			return err
+		}
+		return t.DeadLetterTopic(ctx, change.Skip.DeadLetterTopic)
 	case d != nil && change.StartFrom != "":
 		return t.derive(ctx, d, d.Output)
 	}

@@ -38,7 +38,8 @@ type accountQuery struct {
 // accountReport answers an accountQuery.
 type accountReport struct {
 	Views       map[string]account.Part           `json:"views"`
-	Derivations map[uint64]map[int32]account.Part `json:"derivations"` // by id and source partition
+	Derivations map[uint64]map[int32]account.Part `json:"derivations"`     // by id and source partition
+	Stops       map[string]*api.ViewStop          `json:"stops,omitempty"` // by view
 }
 
 // Answer answers another broker's accountQuery.
@@ -52,9 +53,10 @@ func (a *Accounts) Answer(_ context.Context, _ raft.ServerID, query []byte) ([]b
 
 func (a *Accounts) local(q accountQuery) accountReport {
 	r := accountReport{Views: map[string]account.Part{}, Derivations: map[uint64]map[int32]account.Part{}}
+	r.Stops = map[string]*api.ViewStop{}
 	for name, version := range q.Views {
 		if v := a.Catalog.Table().Views.Get(name); v != nil && v.Read.Version() == version {
-			r.Views[name] = partOf(v.Read)
+			r.Views[name], r.Stops[name] = partOf(v.Read), v.Read.Stops().Last(time.Now())
 		}
 	}
 	for _, id := range q.Derivations {
@@ -83,7 +85,7 @@ func (a *Accounts) ask(ctx context.Context, q accountQuery) (reports []accountRe
 	return reports, partial
 }
 
-// fillViews sets the account of each view.
+// fillViews sets the account and the latest stop of each view.
 func (a *Accounts) fillViews(ctx context.Context, views []api.View) []api.View {
 	q := accountQuery{Views: map[string]uint64{}}
 	for i := range views {
@@ -94,6 +96,9 @@ func (a *Accounts) fillViews(ctx context.Context, views []api.View) []api.View {
 		var parts []account.Part
 		for _, r := range reports {
 			parts = append(parts, r.Views[views[i].Name])
+			if stop := r.Stops[views[i].Name]; stop != nil && (views[i].Stop == nil || stop.At.After(views[i].Stop.At)) {
+				views[i].Stop = stop
+			}
 		}
 		views[i].Account = account.Sum(parts)
 		views[i].Account.Partial = partial

@@ -50,6 +50,7 @@ func (a *Accounts) acknowledgeHere(d Discarder) {
 	table := a.Catalog.Table()
 	if v := table.Views.Get(d.View); v != nil {
 		v.Read.Ledger().Acknowledge()
+		v.Read.Stops().Acknowledge()
 	}
 	if t := table.Topics.Get(d.Topic); t != nil {
 		t.Write.Current().Ledger().Acknowledge()

@@ -1,9 +1,11 @@
 package admin
 
 import (
+	"context"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/placement"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -11,9 +13,14 @@ import (
 
 // fillDefaults completes the on_error and the dead-letter topic of stages, in place. name is that of the derivation or view, or
 // of the write pipeline's topic.
-func fillDefaults(place abi.Place, name string, stages []metadata.Stage) {
+func (svc *Transforms) fillDefaults(place abi.Place, name string, stages []metadata.Stage) {
+	mayPause := svc.Meta.Format().Permits(metadata.DefaultsVersion) ||
+		place == abi.PlaceDerivation && svc.Meta.Format().Permits(metadata.WatermarkVersion)
 	for i := range stages {
 		s := &stages[i]
+		if s.OnError == "" && s.DeadLetterTopic == "" && !mayPause { // until an upgrade is finalized
+			continue
+		}
 		s.OnError, s.DeadLetterTopic = metadata.DefaultPolicy(place, name, s.OnError, s.DeadLetterTopic)
 	}
 }
@@ -43,4 +50,26 @@ func (svc *Topics) missingDeadLetterTopics(
 		missing = append(missing, c)
 	}
 	return missing, nil
+}
+
+// EnsureDeadLetterTopic creates the dead-letter topic for the records of a topic or view, unless it exists or name is empty.
+func (svc *Topics) EnsureDeadLetterTopic(ctx context.Context, name, source string) error {
+	if name == "" {
+		return nil
+	}
+	if err := svc.Fresh.Refresh(ctx); err != nil {
+		return err
+	}
+	image := svc.Meta.Image()
+	if v := image.View(source); v != nil {
+		source = v.Topic
+	}
+	missing, err := svc.missingDeadLetterTopics(image, source, []metadata.Stage{{DeadLetterTopic: name}})
+	if err != nil || len(missing) == 0 {
+		return err
+	}
+	if err := svc.CreatePlaced(ctx, missing[0]); !errcode.Is(err, errcode.TopicAlreadyExists) {
+		return err
+	}
+	return nil
 }

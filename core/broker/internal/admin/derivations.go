@@ -85,7 +85,7 @@ func (svc *Derivations) DerivationCommand(
 		return command, err
 	}
 	stages := shape.StoredStages(spec.Stages)
-	fillDefaults(abi.PlaceDerivation, name, stages)
+	svc.Transforms.fillDefaults(abi.PlaceDerivation, name, stages)
 	command = metadata.PutDerivation{
 		Name: name, Topic: spec.Topic, Output: spec.Output, StartFrom: spec.StartFrom, Stages: stages,
 		Expected: expected, Retire: true, IdleTimeoutMS: spec.IdleTimeoutMS, Inputs: shape.StoredInputs(spec.Inputs),
@@ -174,6 +174,11 @@ func (svc *Derivations) AlterDerivation(ctx context.Context, name string, change
 			return nil, err
 		}
 		if err := svc.Topics.groupings(svc.Meta.Image()).checkRows(ctx, name, change.StartFrom); err != nil {
+			return nil, err
+		}
+	}
+	if change.StartFrom != "" {
+		if err := svc.checkReplay(ctx, name, change); err != nil {
 			return nil, err
 		}
 	}

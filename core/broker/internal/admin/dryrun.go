@@ -63,11 +63,11 @@ func trialSpec(stage api.Stage, req *DryRunRequest) (TrialSpec, error) {
 	stage.Config, stage.OnError, stage.DeadLetterTopic = req.Config, req.OnError, req.DeadLetterTopic
 	stage.Limits, stage.Decode, stage.Tables = req.Limits, req.Decode, req.Tables
 	stage.Encode, stage.SchemaID = req.Encode, req.SchemaID
-	stages := shape.StoredStages([]api.Stage{stage})
-	fillDefaults(place, req.Topic, stages)
+	stored := shape.StoredStages([]api.Stage{stage})[0]
+	stored.OnError, stored.DeadLetterTopic = metadata.DefaultPolicy(place, req.Topic, stored.OnError, stored.DeadLetterTopic)
 	spec := TrialSpec{
 		Name: "dry-run of " + stage.Module, Place: place, Topic: req.Topic, Output: req.Destination(),
-		Stage: stages[0], First: position.first, Last: position.last,
+		Stage: stored, First: position.first, Last: position.last,
 	}
 	return spec, nil
 }

@@ -34,6 +34,9 @@ func (svc *Derivations) skip(ctx context.Context, name string, change api.Deriva
 	if err := checkSkip(d, s); err != nil {
 		return nil, err
 	}
+	if err := svc.Topics.EnsureDeadLetterTopic(ctx, s.DeadLetterTopic, d.Topic); err != nil {
+		return nil, err
+	}
 	_, err := svc.alter(ctx, metadata.AlterDerivation{
 		Name: name, Paused: new(false), Expected: expected, Resumed: d.Resumed,
 		Skip: &metadata.Skip{

@@ -52,11 +52,11 @@ func (svc *Transforms) PipelineCommand(
 	ctx context.Context, topicName string, spec api.PipelineSpec, expected *uint64,
 ) (c metadata.SetPipeline, err error) {
 	stages, candidate := shape.StoredStages(spec.Stages), shape.StoredCandidate(spec.Candidate)
-	fillDefaults(abi.PlaceWrite, topicName, stages)
+	svc.fillDefaults(abi.PlaceWrite, topicName, stages)
 	var tried []metadata.Stage
 	if candidate != nil {
 		tried = candidate.Stages
-		fillDefaults(abi.PlaceWrite, topicName, tried)
+		svc.fillDefaults(abi.PlaceWrite, topicName, tried)
 	}
 	proposed := metadata.Revision{Stages: stages, Candidate: candidate}
 	if err := svc.checkStages(ctx, catalog.WriteSpec(topicName, proposed)); err != nil {
@@ -167,6 +167,7 @@ func (svc *Transforms) ViewCommand(ctx context.Context, name string, spec api.Vi
 		return c, err
 	}
 	stages := shape.StoredStages(spec.Stages)
+	svc.fillDefaults(abi.PlaceView, name, stages)
 	if err := svc.checkStages(ctx, transform.Spec{Name: spec.Topic, Place: abi.PlaceView, Topic: spec.Topic, Output: name, Stages: stages}); err != nil {
 		return c, err
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/internal/transforms/resume"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
@@ -20,8 +22,13 @@ import (
 
 const chooseStage = "choose the first stage to run with from_stage (--from-stage)"
 
-// redacts reports whether a stage is a built-in plugin that rejects what it cannot redact.
-func redacts(s metadata.Stage) bool { return s.Module == "redact" || s.Module == "pii" }
+// redacts reports whether one of some stages is a built-in plugin that rejects what it cannot redact, or may be one.
+func (r *replay) redacts(ctx context.Context, image *metadata.Image, stages ...metadata.Stage) bool {
+	return slices.ContainsFunc(stages, func(s metadata.Stage) bool {
+		plugin, err := r.Writer.Loader.Builtin(ctx, image.Module(s.Module, s.Version).SHA256)
+		return err != nil || plugin == "redact" || plugin == "pii"
+	})
+}
 
 // refuse returns the error for a dead letter that cannot be replayed as requested.
 func refuse(format string, args ...any) error {
@@ -54,17 +61,16 @@ func derivationsOf(image *metadata.Image, l letter, deadLetterTopic string) []*m
 }
 
 // route decides whether a dead letter resumes in its derivation. It does so if the destination is the derivation's
-// output, or is its source and a copy there would repeat stages.
+// output or its source, whose other readers have already seen the record.
 func (r *replay) route(image *metadata.Image, l letter, origins []*metadata.Derivation) (to route, _ error) {
 	name := r.Destination
-	repeats := name == l.cause.Topic && r.FromStage == nil && (l.cause.Stage != 0 || image.Pipeline(name) != nil)
 	for _, d := range origins {
-		if d.Output != r.Destination && !repeats {
+		if d.Output != r.Destination && !d.Reads(r.Destination) {
 			continue
 		}
 		if to.derivation != nil {
 			return to, refuse("the dead letter does not name its derivation, and several derivations of %q match; "+
-				"replay it to the source with from_stage (--from-stage), or use wasmill derive replay", l.cause.Topic)
+				"replay it to the output of one of them, or use wasmill derive replay", l.cause.Topic)
 		}
 		to.derivation, name = d, d.Output
 	}
@@ -124,7 +130,7 @@ func (r *replay) planDerivation(ctx context.Context, l letter, to route, write *
 		return err
 	}
 	if write.From, err = r.firstStage(l, d.Stages, true); err != nil {
-		return refuse("derivation %q: %w; replay it to %q and %s", d.Name, err, d.Output, chooseStage)
+		return refuse("derivation %q: %w; %s", d.Name, err, chooseStage)
 	}
 	head := d.Heads()[slices.Index(d.Sources(), l.cause.Topic)]
 	p := r.loaded[head.ID]
@@ -159,9 +165,9 @@ func (r *replay) planPipeline(ctx context.Context, image *metadata.Image, l lett
 	}
 	switch {
 	case r.FromStage == nil && own:
-		err = checkCopy(image, l, stages)
+		err = r.checkCopy(ctx, image, l, stages)
 	case r.FromStage == nil:
-		err = r.checkDiversion(image, l, stages[write.From:])
+		err = r.checkDiversion(ctx, image, l, stages[write.From:])
 	case write.From > 0 && p.Candidate.TakesRecords():
 		err = refuse("from_stage is ambiguous while a canary of %q takes records; promote it or roll it back", write.Topic)
 	}
@@ -194,25 +200,34 @@ func (r *replay) firstStage(l letter, stages []metadata.Stage, own bool) (int, e
 	return *r.FromStage, nil
 }
 
-// checkCopy refuses to copy a record of a derivation, queue or sink to its source if stages might process it a second time.
-func checkCopy(image *metadata.Image, l letter, stages []metadata.Stage) error {
+// checkCopy refuses to add a second copy of a record to its source if that would repeat stages or double results.
+func (r *replay) checkCopy(ctx context.Context, image *metadata.Image, l letter, stages []metadata.Stage) error {
 	source := l.cause.Topic
 	switch {
 	case l.cause.Kind == api.DeadLetterOfPipeline:
 		return nil
+	case l.cause.Kind == api.DeadLetterOfDerivation:
+		return refuse("the derivation that wrote the dead letter cannot be found, and every reader of %q would get the record a "+
+			"second time; replay it to another topic and %s", source, chooseStage)
 	case len(stages) > 0:
 		return refuse("the record was already stored in %q and may have passed its pipeline; %s: 0 runs all stages, %d none",
 			source, chooseStage, len(stages))
-	case l.cause.Stage != 0 && image.Derived(func(topic string) bool { return topic == source }):
-		return refuse("the dead letter has passed stages of a derivation that cannot be found, and the derivations of %q "+
-			"may repeat them; set from_stage (--from-stage) to 0 to copy it to that topic anyway", source)
 	}
-	return nil
+	doubled, err := flows.Doubled(ctx, r.Writer.Loader, image, flow.Topic.Named(source))
+	if err != nil || !slices.ContainsFunc(doubled, func(n flow.Node) bool { return n != flow.Sink.Named(l.cause.Sink) }) {
+		return err
+	}
+	instead := "another topic with its own queue"
+	if l.cause.Kind == api.DeadLetterOfSink {
+		instead = SinkPrefix + l.cause.Sink
+	}
+	return refuse("a stateful derivation or another sink would process a copy in %q a second time; replay the dead letter to %.300s, "+
+		"or set from_stage (--from-stage) to 0 to accept that", source, instead)
 }
 
 // checkDiversion refuses to replay a dead letter to another topic if it would then miss stages of its source, any of
 // which may be a redaction. ahead are the stages that it runs instead.
-func (r *replay) checkDiversion(image *metadata.Image, l letter, ahead []metadata.Stage) error {
+func (r *replay) checkDiversion(ctx context.Context, image *metadata.Image, l letter, ahead []metadata.Stage) error {
 	var sources [][]metadata.Stage
 	if l.cause.Kind == api.DeadLetterOfPipeline {
 		sources = append(sources, stagesFor(image.Pipeline(l.cause.Topic), l.cause.Partition, l))
@@ -221,7 +236,7 @@ func (r *replay) checkDiversion(image *metadata.Image, l letter, ahead []metadat
 		sources = append(sources, d.Stages)
 	}
 	consumed := l.cause.Kind == api.DeadLetterOfQueue || l.cause.Kind == api.DeadLetterOfSink
-	if v := image.View(l.cause.Topic); consumed && v != nil && v.Topic == r.Destination && slices.ContainsFunc(v.Stages, redacts) {
+	if v := image.View(l.cause.Topic); consumed && v != nil && v.Topic == r.Destination && r.redacts(ctx, image, v.Stages...) {
 		return refuse("the dead letter is the redacted output of view %q, so %q would get a redacted copy that the view "+
 			"redacts again; replay it to another topic, or set from_stage (--from-stage) to accept that", v.Name, v.Topic)
 	}
@@ -233,7 +248,7 @@ func (r *replay) checkDiversion(image *metadata.Image, l letter, ahead []metadat
 		next, err := resume.Find(l.failure(), stages, true)
 		missed := stages[next:]
 		// A stage that rejected the record has given its verdict, which the replay overrules.
-		if len(missed) > 0 && l.cause.Code != 0 && l.failure().FailedIn(missed[0]) && !redacts(missed[0]) {
+		if len(missed) > 0 && l.cause.Code != 0 && l.failure().FailedIn(missed[0]) && !r.redacts(ctx, image, missed[0]) {
 			missed = missed[1:]
 		}
 		if err != nil || !resume.Covers(ahead, missed) {

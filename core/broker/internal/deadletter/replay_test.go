@@ -185,8 +185,8 @@ func TestReplayToAnotherTopic(t *testing.T) {
 
 func TestRedactedLettersStayOutOfTheTopicOfTheirView(t *testing.T) {
 	s := start(t, t.TempDir())
-	brokertest.Push(t, s.b, "redact", wasmtest.Commands(0))
-	for name, module := range map[string]string{"masked": "redact", "filtered": "byte9"} {
+	s.pushBuiltin("privacy", "pii")
+	for name, module := range map[string]string{"masked": "privacy", "filtered": "byte9"} {
 		_, _, err := s.b.PutView(t.Context(), name, api.ViewSpec{Topic: "in", Stages: []api.Stage{{Module: module}}}, nil)
 		s.must(err)
 	}
@@ -206,7 +206,7 @@ func TestResumeInADerivation(t *testing.T) {
 	brokertest.Await(t, s.b, "dead", 0, "ere-12", "ere-12", "ere-12")
 	s.replay(0, toIn, api.ReplayDeadLettered, "")
 	s.derive("2 0 9")
-	s.replay(1, toIn, api.ReplayRejected, `replay it to "out"`)
+	s.replay(1, toIn, api.ReplayRejected, "--from-stage")
 	s.derive("0 9 2")
 	s.replay(1, toIn, api.ReplayStored, "")
 	s.replay(1, toOut, api.ReplayDuplicate, "")
@@ -300,4 +300,40 @@ func TestReplayIntoARepartitionedDerivationKeepsThePartition(t *testing.T) {
 	s.replay(0, api.Replay{Destination: "firsts", Source: "rows"}, api.ReplayStored, "")
 	got, _ := brokertest.Read(t, s.b, "firsts", own, 0)
 	brokertest.WantValues(t, got, "1")
+}
+
+func (s *site) pushBuiltin(name, plugin string) {
+	wasm, err := plugins.Module(plugin)
+	s.must(err)
+	brokertest.Push(s, s.b, name, wasm)
+}
+
+func TestAReplayAddsNoCopyThatATotalWouldCount(t *testing.T) {
+	s := start(t, t.TempDir())
+	brokertest.MakeTopic(t, s.b, "totals", 1)
+	s.derive("1")
+	_, _, err := s.b.PutDerivation(t.Context(), "sum", api.DerivationSpec{Topic: "in", Output: "totals", Stages: []api.Stage{{Module: "aggregate"}}}, nil)
+	s.must(err)
+	brokertest.Put(t, s.b, "in", 0, value)
+	brokertest.Await(t, s.b, "dead", 0, value)
+	s.derive("9")
+	s.replay(0, toIn, api.ReplayStored, "")
+	s.has("out", value)
+
+	s.forge(value, "error.code=7 stage=0 module=aggregate@1 topic=in partition=0 offset=0 derivation=sum")
+	s.forge(value, "error.code=7 stage=0 module=aggregate@1 topic=in partition=0 offset=0 derivation=gone")
+	s.forge(value, "queue=q topic=in partition=0 offset=0")
+	s.replay(1, toIn, api.ReplayRejected, "wasmill derive replay")
+	s.replay(1, api.Replay{Destination: "in", FromStage: new(0)}, api.ReplayRejected, "wasmill derive replay")
+	s.replay(2, toIn, api.ReplayRejected, "cannot be found")
+	s.replay(3, toIn, api.ReplayRejected, "a second time")
+	s.has("in", value)
+}
+
+func TestAMaskIsRecognizedUnderAnyName(t *testing.T) {
+	s := start(t, t.TempDir())
+	s.pushBuiltin("privacy", "pii")
+	brokertest.SetPipeline(t, s.b, "in", api.Stage{Module: "privacy", Config: []byte(`{"on_found":"reject"}`), DeadLetterTopic: "dead"})
+	brokertest.Put(t, s.b, "in", 0, `{"text":"ann@example.org"}`)
+	s.replay(0, toOut, api.ReplayRejected, "may miss stages")
 }

@@ -48,7 +48,9 @@ func TestViewShowsWhatThePipelineLeaves(t *testing.T) {
 	brokertest.MakeTopic(t, b, "orders", 1)
 	brokertest.Produce(t, b, "orders", 0, "keep", "drop", "emitx", "t", "keep too")
 	brokertest.Produce(t, b, "orders", 0, "d")
-	if _, _, err := b.PutView(t.Context(), "seen", api.ViewSpec{Topic: "orders", Stages: []api.Stage{brokertest.Commands(t, b)}}, nil); err != nil {
+	stage := brokertest.Commands(t, b)
+	stage.OnError = api.OnErrorDrop
+	if _, _, err := b.PutView(t.Context(), "seen", api.ViewSpec{Topic: "orders", Stages: []api.Stage{stage}}, nil); err != nil {
 		t.Fatal(err)
 	}
 	got, next := brokertest.Read(t, b, "seen", 0, 0)

@@ -78,7 +78,7 @@ func (s viewSearch) first(ctx context.Context, ms int64) (partition.Found, error
 		return start, err
 	}
 	found := partition.Found{Offset: -1, Timestamp: -1}
-	reached, err := s.scan(ctx, start.Offset, end, func(r partition.Found) bool {
+	reached, err := s.scan(ctx, start.Offset, end, ms, func(r partition.Found) bool {
 		if r.Timestamp >= ms {
 			found = r
 		}
@@ -103,7 +103,7 @@ func (s viewSearch) newest(ctx context.Context) (partition.Found, error) {
 	start, end := s.source.Bounds().LogStart, s.source.End()
 	for window := int64(firstWindow); start < end; window = min(2*window, math.MaxInt32) {
 		from := max(start, end-window)
-		reached, err := s.scan(ctx, from, end, keepBest)
+		reached, err := s.scan(ctx, from, end, -1, keepBest)
 		if err != nil {
 			return best, err
 		}
@@ -123,8 +123,8 @@ func (s viewSearch) newest(ctx context.Context) (partition.Found, error) {
 }
 
 // scan visits the visible records from one offset to at least another, until visit returns false or the time runs out.
-// It returns the offset that it has reached.
-func (s viewSearch) scan(ctx context.Context, at, end int64, visit func(partition.Found) bool) (int64, error) {
+// It returns the offset that it has reached. A record at which the view stops is visited with the timestamp unknown.
+func (s viewSearch) scan(ctx context.Context, at, end, unknown int64, visit func(partition.Found) bool) (int64, error) {
 	for more := true; more && at < end && time.Now().Before(s.until); {
 		if err := ctx.Err(); err != nil {
 			return at, err
@@ -138,6 +138,9 @@ func (s viewSearch) scan(ctx context.Context, at, end int64, visit func(partitio
 		switch p := &resp.Partitions[0]; {
 		case IsOutOfRange(p) && at < p.LogStartOffset: // retention has overtaken the search
 			at = p.LogStartOffset
+		case p.Err != nil && p.Err.Code == errcode.InvalidRecord:
+			more = visit(partition.Found{Offset: at, Timestamp: unknown})
+			at++
 		case p.Err != nil:
 			err = p.Err
 		default:

@@ -195,6 +195,8 @@ func (s *stage) consequence(failed bool) string {
 	switch policy := s.Stage.OnError; {
 	case policy == abi.OnErrorDeadLetter:
 		return fmt.Sprintf("such records go to topic %q%s unless that is intended", s.Stage.DeadLetterTopic, fix)
+	case policy == abi.OnErrorPause && s.Place == abi.PlaceView:
+		return "the view stops its readers at such a record" + fix + ", or set on_error=drop"
 	case policy == abi.OnErrorPause:
 		return "the derivation pauses at such a record" + fix + ", or set on_error=dead_letter"
 	case policy == abi.OnErrorSkip && failed:

@@ -161,7 +161,7 @@ func (r *resumption) run(ctx context.Context) (*pipeline.Result, error) {
 	err := p.Run(ctx, in, result)
 	if errors.Is(err, pipeline.ErrStatePlace) {
 		return nil, errcode.New(errcode.InvalidRecord, "stage %d or a later one keeps state, which only the running "+
-			"derivation can change; use wasmill derive replay, or copy the record to %q with from_stage (--from-stage)",
+			"derivation can change; the record is still in %q, so correct the stage or raise its grace, then run wasmill derive replay",
 			r.From, in.Topic)
 	}
 	return result, err

@@ -41,6 +41,8 @@ func subjectOf(command metadata.Command) Subject {
 		}
 	case metadata.PutView:
 		return Subject{abi.PlaceView, c.Name}
+	case metadata.SkipInView:
+		return Subject{abi.PlaceView, c.Name}
 	case metadata.DeleteView:
 		return Subject{abi.PlaceView, c.Name}
 	case metadata.PutDerivation:

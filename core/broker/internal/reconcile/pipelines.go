@@ -56,7 +56,7 @@ func (r *Reconciler) view(next *catalog.Table, name string, image *metadata.Imag
 		return
 	}
 	p := r.loads.take(transform.Spec{
-		Name: name, Version: m.Version, Place: abi.PlaceView, Topic: m.Topic, Output: name, Stages: m.Stages,
+		Name: name, Version: m.Version, Place: abi.PlaceView, Topic: m.Topic, Output: name, Stages: m.Stages, Skips: m.Skips,
 	})
 	if p == nil || p.Err() != nil {
 		r.unreconciled.Views = append(r.unreconciled.Views, name)

@@ -68,6 +68,8 @@ func DescribeChange(c metadata.Command, r metadata.Result) (message string, what
 		return "pipeline deleted", []any{"topic", c.Topic}
 	case metadata.PutView:
 		return "view set", []any{"view", c.Name, "topic", c.Topic, "version", r.View.Version, "stages", stageNames(r.View.Stages)}
+	case metadata.SkipInView:
+		return "view record skipped", []any{"view", c.Name, "partition", c.Skip.Partition, "offset", c.Skip.Offset}
 	case metadata.DeleteView:
 		return "view deleted", []any{"view", c.Name}
 	case metadata.PutDerivation:

@@ -87,6 +87,7 @@ func View(m *metadata.View) *api.View {
 	}
 	return &api.View{
 		Name: m.Name, Topic: m.Topic, Version: m.Version, Stages: Stages(m.Stages), UpdatedAt: m.UpdatedAt,
+		Skips: Convert(m.Skips, func(s metadata.ViewSkip) api.ViewSkip { return api.ViewSkip(s) }),
 	}
 }
 

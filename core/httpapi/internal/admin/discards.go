@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
@@ -10,6 +11,7 @@ import (
 type DiscardBroker interface {
 	AcknowledgePipeline(ctx context.Context, topic string) error
 	AcknowledgeView(ctx context.Context, name string) error
+	SkipInView(ctx context.Context, name string, skip api.ViewSkip) error
 }
 
 // Discards handles the requests that acknowledge discarded records.
@@ -26,6 +28,18 @@ func (h Discards) AcknowledgePipeline(c *wire.Call) error {
 // AcknowledgeView handles POST /v1/views/{view}/acknowledge.
 func (h Discards) AcknowledgeView(c *wire.Call) error {
 	if err := h.Broker.AcknowledgeView(c.Ctx, c.Param(0)); err != nil {
+		return err
+	}
+	return c.Response.NoContent()
+}
+
+// SkipInView handles POST /v1/views/{view}/skips.
+func (h Discards) SkipInView(c *wire.Call) error {
+	skip := api.ViewSkip{Partition: -1, Offset: -1} // both are required
+	if err := c.Body.Decode(c.Ctx, &skip); err != nil {
+		return err
+	}
+	if err := h.Broker.SkipInView(c.Ctx, c.Param(0), skip); err != nil {
 		return err
 	}
 	return c.Response.NoContent()

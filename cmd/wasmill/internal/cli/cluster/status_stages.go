@@ -12,16 +12,6 @@ import (
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
-// Remedies for discarded records. The argument is the name of the derivation, the view or the pipeline's topic.
-var discardRemedies = map[string]string{
-	"derivation": "See 'wasmill derive get %[1]s'. Fix the stage and replay the records; on_error=pause or dead_letter prevents such losses. " +
-		"'wasmill derive resume %[1]s' accepts the loss.",
-	"view": "See 'wasmill view get %[1]s'. The topic still has the records; fix the stage and read them again. " +
-		"'wasmill view acknowledge %[1]s' ends this problem.",
-	"pipeline": "See 'wasmill pipeline get %[1]s'. Fix the stage; on_error=reject or dead_letter prevents such losses. " +
-		"'wasmill pipeline acknowledge %[1]s' accepts the loss.",
-}
-
 // examineTransforms looks for derivations, views and pipelines that cannot run, fail on everything or discard records.
 func (h *Health) examineTransforms(ctx context.Context, c *client.Client, derivations []client.Derivation) error {
 	for _, d := range derivations {
@@ -33,6 +23,7 @@ func (h *Health) examineTransforms(ctx context.Context, c *client.Client, deriva
 	}
 	for _, v := range views {
 		h.examineStages("view", v.Name, v.Error, v.Failures)
+		h.examineStop(v)
 		h.examineAccount("view", v.Name, v.Account)
 	}
 	if err := h.examineTables(ctx, c); err != nil {
@@ -109,5 +100,5 @@ func (h *Health) examineAccount(what, name string, a *client.Account) {
 	if reason := a.Discarded.LastReason; reason != "" {
 		text += ": " + reason
 	}
-	h.Problems = append(h.Problems, problem{What: what, Name: name, Error: text, Since: a.ProblemSince, Remedy: fmt.Sprintf(discardRemedies[what], name)})
+	h.Problems = append(h.Problems, problem{What: what, Name: name, Error: text, Since: a.ProblemSince, Remedy: discardRemedy(what, name, a)})
 }

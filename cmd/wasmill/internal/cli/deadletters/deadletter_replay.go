@@ -37,9 +37,9 @@ Only dead letters that exist at the start are replayed. They stay in TOPIC and a
 a second replay to the same destination leaves them out unless --again is set. A replay that stops early
 prints the flags that resume it.
 
-Records of queues, and of a derivation's first stage, are still in their source topic. Replaying them
-there adds a copy that every consumer reads. The exit code is 6 if any record is rejected or dead-lettered
-again.`,
+A dead letter of a derivation resumes in that derivation alone, and is rejected at or before a stateful
+stage. Replaying that of a queue or sink to its source adds a copy that every consumer reads. The exit
+code is 6 if any record is rejected or dead-lettered again.`,
 		Example: `  wasmill dead-letter replay orders-dead --to orders
   wasmill dead-letter replay mails-failed --source mails --to mails-retry --range 0:12-40`,
 		Args:              cmdline.Args(1, 1),

@@ -66,13 +66,18 @@ and resumes from it.`,
 }
 
 func (a commands) deriveReplay() *cobra.Command {
-	var allowMixed bool
+	var change client.DerivationChange
 	var from string
 	cmd := &cobra.Command{
 		Use:   "replay DERIVATION",
 		Short: "Restart a derivation from a position in its source topic",
-		Long: `Restart a derivation from a position in its source topic. Existing output is kept, and records from that
-position are processed again. To avoid duplicates, first empty the output with 'wasmill topic purge'.
+		Long: `Restart a derivation from a position in its source topic. This deletes its state, such as totals and open
+windows. Its existing output is kept, and the records from that position are processed and written again.
+
+A replay is refused if it may not rebuild the state: it starts after the earliest record, or the source is
+compacted or has lost records. It is also refused if a stateful derivation or a sink would get the output
+a second time. To rebuild a chain of derivations, pause them all, purge their outputs, and replay each
+from the first to the last. To keep the results, create another derivation with a new output topic.
 
 A position is earliest, latest, an offset, a time (2026-01-31T08:00:00Z, 2026-01-31, in UTC), or a
 relative time (-90s, -1h, -7d). A time selects the first record at or after that time.
@@ -80,7 +85,7 @@ relative time (-90s, -1h, -7d). A time selects the first record at or after that
 If 'wasmill apply' has moved a mask upstream, the source topic still has records without it. A replay of
 those records is refused unless --allow-mixed is set. So is a replay that could put an old row back into
 a compacted topic after rekey.`,
-		Example: `  wasmill derive replay totals --from -2h
+		Example: `  wasmill derive replay alerts --from -2h
   wasmill derive replay totals --from earliest`,
 		Args:              cmdline.Args(1, 1),
 		ValidArgsFunction: a.Arguments(completion.Derivations),
@@ -88,12 +93,12 @@ a compacted topic after rekey.`,
 			if from == "" {
 				return exit.Usagef(cmd, "specify the start position with --from")
 			}
-			place, err := cmdline.ParsePlace(from, time.Now())
-			if err != nil {
+			var err error
+			if change.StartFrom, err = cmdline.ParsePlace(from, time.Now()); err != nil {
 				return exit.Usagef(cmd, "--from: %w", err)
 			}
 			return a.WithClient(func(c *client.Client) error {
-				d, err := c.AlterDerivation(cmd.Context(), given[0], client.DerivationChange{StartFrom: place, AllowMixed: allowMixed})
+				d, err := c.AlterDerivation(cmd.Context(), given[0], change)
 				if err != nil {
 					return err
 				}
@@ -102,7 +107,9 @@ a compacted topic after rekey.`,
 		},
 	}
 	cmd.Flags().StringVar(&from, "from", "", "start position")
-	cmd.Flags().BoolVar(&allowMixed, "allow-mixed", false, "also replay records that could be exposed, or replace newer rows")
+	cmd.Flags().BoolVar(&change.AllowDataLoss, "allow-data-loss", false, "also delete state that the replay may not rebuild")
+	cmd.Flags().BoolVar(&change.AllowDuplicates, "allow-duplicates", false, "also repeat output that a stateful derivation or a sink has read")
+	cmd.Flags().BoolVar(&change.AllowMixed, "allow-mixed", false, "also replay records that could be exposed, or replace newer rows")
 	completion.Values(cmd, "from", client.Earliest, client.Latest)
 	return cmd
 }

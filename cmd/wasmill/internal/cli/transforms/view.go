@@ -30,7 +30,7 @@ pipeline that runs when records are read. Records keep their offsets.`,
 			return c.DeleteView(ctx, name, condition.conditions()...)
 		})
 	condition.registerDelete(remove)
-	cmd.AddCommand(a.viewCreate(), a.viewList(), a.viewGet(), remove)
+	cmd.AddCommand(a.viewCreate(), a.viewList(), a.viewGet(), a.viewSkip(), remove)
 	cmd.AddCommand(a.acknowledge("view", "VIEW", "view acknowledge orders-public", completion.Views, client.Discards.AcknowledgeView))
 	return cmd
 }
@@ -128,6 +128,12 @@ func (a commands) showView(v *client.View) error {
 	unescapeConfigs(v.Stages)
 	return a.Output(v, func(w io.Writer) error {
 		fmt.Fprintf(w, "View     %s\nTopic    %s\nVersion  %d\nUpdated  %s\n\n", v.Name, v.Topic, v.Version, display.When(v.UpdatedAt))
+		if v.Stop != nil {
+			fmt.Fprintf(w, "Its %s\n\n", DescribeStop(v.Stop))
+		}
+		if len(v.Skips) > 0 {
+			fmt.Fprintf(w, "It skips %s.\n\n", display.Plural(int64(len(v.Skips)), "record"))
+		}
 		if err := a.pipelineTables(w, v.Stages, v.Error, v.Stats, v.Failures); err != nil {
 			return err
 		}

@@ -238,7 +238,8 @@ func (stages Stages) export(ctx context.Context, e *Exporting, place abi.Place, 
 		if s.inlineSecret() != "" {
 			e.Notes = append(e.Notes, "the files contain a secret: "+s.inlineSecretWarning())
 		}
-		if policy, _ := place.Policy("", ""); s.OnError == string(policy) && s.DeadLetterTopic == "" {
+		policy, _ := metadata.DefaultPolicy(place, "", "", "")
+		if s.OnError == string(policy) && s.DeadLetterTopic == "" {
 			s.OnError = ""
 		}
 		if s.SchemaID = 0; slices.Equal(s.Tables, configuredTables(s.Config)) {
