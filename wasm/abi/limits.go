@@ -21,6 +21,8 @@ const (
 	// instruction: a processor does a million of them in a fraction of a millisecond.
 	DefaultFuelPerRecord = 1_000_000_000
 	DefaultFuelPerBatch  = 4_000_000_000
+	// FuelRecordBytes is the size of record that a stage's fuel is for. A larger record gets proportionally more.
+	FuelRecordBytes = 32 << 10
 	// LeastFuel and MostFuel are what a stage may ask for: from a fraction of a millisecond to about a quarter of an hour.
 	LeastFuel = 100_000
 	MostFuel  = 1_000_000_000_000

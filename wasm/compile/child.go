@@ -57,7 +57,7 @@ func compile(t task) (code int, err error) {
 	if err != nil {
 		return exitSystem, err
 	}
-	rt := wazero.NewRuntimeWithConfig(ctx, Config(t.MaxMemoryBytes).WithCompilationCache(cache))
+	rt := wazero.NewRuntimeWithConfig(ctx, Config().WithCompilationCache(cache))
 	// Neither is closed: the process ends.
 	_, err = rt.CompileModule(ctx, t.Wasm)
 	switch {

@@ -23,8 +23,6 @@ import (
 
 	"github.com/tetratelabs/wazero"
 	"golang.org/x/sys/cpu"
-
-	"github.com/wasmill/wasmill/wasm/abi"
 )
 
 // Why a module was not compiled. Other errors are the system's and not the module's.
@@ -58,10 +56,10 @@ func (l Limits) withDefaults() Limits {
 	}
 }
 
-// Config is how modules are compiled, here and in the child. maxMemoryBytes bounds the memory of an instance.
-func Config(maxMemoryBytes int64) wazero.RuntimeConfig {
-	return wazero.NewRuntimeConfigCompiler().WithDebugInfoEnabled(false).
-		WithMemoryLimitPages(uint32(maxMemoryBytes / abi.PageSize))
+// Config is how modules are compiled, here and in the child. It does not limit memory: the engine's allocator does, and
+// can then report that a module has reached the limit.
+func Config() wazero.RuntimeConfig {
+	return wazero.NewRuntimeConfigCompiler().WithDebugInfoEnabled(false)
 }
 
 // Key names the machine code of a module: another compiler, or another kind of processor, has another key.

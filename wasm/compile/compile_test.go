@@ -26,12 +26,10 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-const maxMemory = 64 << 20
-
 func fill(t *testing.T, p Process, wasm []byte) (dir string, err error) {
 	t.Helper()
 	dir = t.TempDir()
-	return dir, p.Fill(t.Context(), Job{Wasm: wasm, Dir: dir, MaxMemoryBytes: maxMemory})
+	return dir, p.Fill(t.Context(), Job{Wasm: wasm, Dir: dir})
 }
 
 func files(t *testing.T, dir string) (names []string) {
@@ -68,7 +66,7 @@ func TestCodeIsLoaded(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cache.Close(t.Context())
-	rt := wazero.NewRuntimeWithConfig(t.Context(), Config(maxMemory).WithCompilationCache(cache))
+	rt := wazero.NewRuntimeWithConfig(t.Context(), Config().WithCompilationCache(cache))
 	defer rt.Close(t.Context())
 	if _, err := rt.CompileModule(t.Context(), wasm); err != nil {
 		t.Fatal(err)
@@ -140,7 +138,7 @@ func TestFaultsOfTheSystem(t *testing.T) {
 		"killed":       {t.Context(), script(t, "kill -9 $$"), t.TempDir(), nil},
 		"no directory": {t.Context(), Process{}, "/proc/nowhere", nil},
 	} {
-		err := c.process.Fill(c.ctx, Job{Wasm: wasmtest.Identity(), Dir: c.dir, MaxMemoryBytes: maxMemory})
+		err := c.process.Fill(c.ctx, Job{Wasm: wasmtest.Identity(), Dir: c.dir})
 		if err == nil || errors.Is(err, ErrRefused) || errors.Is(err, ErrLimit) || c.want != nil && !errors.Is(err, c.want) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -27,9 +27,8 @@ const (
 
 // Job is a module to compile.
 type Job struct {
-	Wasm           []byte `json:"-"`
-	Dir            string `json:"dir"`              // which is there: a cache directory of wazero
-	MaxMemoryBytes int64  `json:"max_memory_bytes"` // of an instance: what Config is given when the code is loaded
+	Wasm []byte `json:"-"`
+	Dir  string `json:"dir"` // which is there: a cache directory of wazero
 }
 
 // task is the second argument.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/tetratelabs/wazero"
 
-	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/compile"
 	"github.com/wasmill/wasmill/wasm/meter"
 	"github.com/wasmill/wasmill/wasm/module"
@@ -132,10 +131,9 @@ func (c *code) load(wasm []byte, cacheDir string) (err error) {
 		return fmt.Errorf("module %x: %w", c.hash[:6], err)
 	}
 	c.size = size
-	config := compile.Config(c.engine.opts.MaxMemoryBytes)
+	config := compile.Config()
 	if c.engine.interpreter {
-		config = wazero.NewRuntimeConfigInterpreter().WithDebugInfoEnabled(false).
-			WithMemoryLimitPages(uint32(c.engine.opts.MaxMemoryBytes / abi.PageSize))
+		config = wazero.NewRuntimeConfigInterpreter().WithDebugInfoEnabled(false)
 	}
 	if cacheDir != "" {
 		if c.cache, err = wazero.NewCompilationCacheWithDir(cacheDir); err != nil {

@@ -50,7 +50,7 @@ func (p *Pool) Bulk(ctx context.Context, in *abi.Input, use *Usage, arena *abi.A
 	limits.MaxOutputBytes = min(limits.MaxOutputBytes, bulkOutputBytes)
 	answer.Actions, err = instance.run(in, size, limits, arena, answer.Actions)
 	took := time.Since(begin)
-	use.add(c.tank.used(), took, nil)
+	use.add(c.tank.used(), 0, took, nil)
 	use.charge(&c.tank)
 	if err == nil && answer.Accept(answer.Actions) {
 		c.notes.pass(c.sandbox)

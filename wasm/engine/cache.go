@@ -71,7 +71,7 @@ func (e *Engine) compileInto(ctx context.Context, hash [sha256.Size]byte, wasm [
 	unfinished := dir + ".new"
 	err := e.opts.FS.MkdirAll(unfinished)
 	if err == nil {
-		err = e.opts.Compile(ctx, compile.Job{Wasm: wasm, Dir: unfinished, MaxMemoryBytes: e.opts.MaxMemoryBytes})
+		err = e.opts.Compile(ctx, compile.Job{Wasm: wasm, Dir: unfinished})
 	}
 	if err == nil {
 		err = e.opts.FS.Rename(unfinished, dir)

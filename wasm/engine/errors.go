@@ -25,7 +25,8 @@ type GuestError struct {
 	Cause  error
 	Stderr string // what the module wrote to standard error first, or logged as an error last, during the call; may be empty
 
-	secrets *secrets
+	secrets     *secrets
+	memoryLimit uint64 // set if the module asked for more memory during the call
 }
 
 func (e *GuestError) Error() string { return e.Module + ": " + e.Op + ": " + e.Reason() }
@@ -34,7 +35,17 @@ func (e *GuestError) Error() string { return e.Module + ": " + e.Op + ": " + e.R
 func (e *GuestError) Unwrap() error { return e.Cause }
 
 // Reason is the cause in one line, without the stack of a trap but with Stderr.
-func (e *GuestError) Reason() string { return e.secrets.mask(e.reason(), maxMessage) }
+func (e *GuestError) Reason() string {
+	reason := e.reason()
+	if e.memoryLimit != 0 && !IsOutOfFuel(e.Cause) {
+		limit := fmt.Sprintf("the module reached its memory limit of %d bytes; raise the stage's memory_bytes", e.memoryLimit)
+		if reason == "unreachable" { // how Rust and C end when an allocation fails
+			return limit
+		}
+		reason = limit + " (" + reason + ")"
+	}
+	return e.secrets.mask(reason, maxMessage)
+}
 
 func (e *GuestError) reason() string {
 	var failure *abi.Failure

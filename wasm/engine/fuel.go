@@ -10,6 +10,7 @@ import (
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
 
+	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/meter"
 )
 
@@ -170,6 +171,16 @@ func (l Limits) next(spent int64) OutOfFuelError {
 		return OutOfFuelError{Limit: l.FuelPerRecord}
 	}
 	return OutOfFuelError{Limit: max(l.FuelPerRecord/spentShare, 1), Batch: l.FuelPerBatch}
+}
+
+// extraFuel is what a large record gets beyond a limit. A call with several records gets none, so that no record passes
+// only as part of a batch.
+func extraFuel(limit int64, records, size int) int64 {
+	if records != 1 || size <= abi.FuelRecordBytes {
+		return 0
+	}
+	grown := min(float64(limit)*float64(size)/abi.FuelRecordBytes, abi.MostFuel)
+	return max(int64(grown)-limit, 0)
 }
 
 // IsOutOfFuel reports whether a call failed because the module did not come to an end.

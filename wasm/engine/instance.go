@@ -128,7 +128,11 @@ func (in *instance) guestError(op string, cause error) error {
 	if errors.As(cause, &by) {
 		return fmt.Errorf("%s: %s: %w", in.sandbox.label, op, by.cause)
 	}
-	return &GuestError{Module: in.sandbox.label, Op: op, Cause: cause, Stderr: in.call.stderr, secrets: in.sandbox.secrets}
+	err := &GuestError{Module: in.sandbox.label, Op: op, Cause: cause, Stderr: in.call.stderr, secrets: in.sandbox.secrets}
+	if in.memory.atLimit {
+		err.memoryLimit = in.memory.limit
+	}
+	return err
 }
 
 // close frees the instance and its memory. No view of the memory may be in use.
@@ -198,7 +202,7 @@ func (in *instance) allocate(size int) (uint32, []byte, error) {
 
 // run gives one batch to the module and appends its checked actions to dst. The tank must have been filled.
 func (in *instance) run(batch *abi.Input, size int, limits abi.Limits, arena *abi.Arena, dst []abi.Action) ([]abi.Action, error) {
-	in.used = true
+	in.used, in.memory.atLimit = true, false
 	in.call.tank.allowFor(size)
 	in.call.begin(batch)
 	defer in.call.end()

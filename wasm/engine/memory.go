@@ -18,6 +18,7 @@ type memory struct {
 	beside  int64 // what the instance takes of the host's memory
 	err     error // why the reservation failed
 	refused bool  // take had no more, although the limit allowed it
+	atLimit bool  // the current call has asked for more than the limit
 }
 
 var _ experimental.MemoryAllocator = (*memory)(nil)
@@ -34,6 +35,7 @@ func (m *memory) Allocate(_, max uint64) experimental.LinearMemory {
 // Reallocate implements experimental.LinearMemory; nil refuses to grow.
 func (m *memory) Reallocate(size uint64) []byte {
 	if size > uint64(len(m.mapping)) {
+		m.atLimit = true
 		return nil
 	}
 	if size > m.size {

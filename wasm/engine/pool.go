@@ -16,8 +16,9 @@ import (
 type Limits struct {
 	MemoryBytes int64      // linear memory of one instance
 	Answer      abi.Limits // what one call may give back
-	// FuelPerRecord is what a call may use: one record, or many that need no more together. FuelPerBatch is what the calls
-	// for a batch may use that do not come to an end; those that come later get a hundredth. A unit is about one instruction.
+	// FuelPerRecord is what a call may use: one record, or many that need no more together. It grows with a record beyond
+	// abi.FuelRecordBytes. FuelPerBatch is what the calls for a batch may use that do not come to an end; those that come
+	// later get a hundredth. A unit is about one instruction.
 	FuelPerRecord, FuelPerBatch int64
 }
 
@@ -246,11 +247,14 @@ func (p *Pool) Process(ctx context.Context, in *abi.Input, use *Usage, arena *ab
 	// A batch that fails is repeated by the caller. One record is repeated here if earlier ones may have broken the instance.
 	for retry := len(in.Records) == 1 && instance.used; ; retry = false {
 		begin, c := time.Now(), instance.call
-		c.tank.fill(ctx, p.key.limits.next(use.Endless), begin)
+		limit := p.key.limits.next(use.Endless)
+		extra := extraFuel(limit.Limit, len(in.Records), size)
+		limit.Limit += extra
+		c.tank.fill(ctx, limit, begin)
 		c.notes.hold = len(in.Records) > 1 || retry || use.Trial != nil
 		dst, err = instance.run(in, size, p.limits, arena, dst)
 		took := time.Since(begin)
-		use.add(c.tank.used(), took, err)
+		use.add(c.tank.used(), extra, took, err)
 		use.charge(&c.tank)
 		retry = retry && err != nil && errors.As(err, new(*GuestError)) && !IsOutOfFuel(err)
 		c.settle(len(in.Records) > 1 || retry, use.Trial, err)

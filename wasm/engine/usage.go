@@ -20,11 +20,12 @@ type Usage struct {
 	account Account   // of the context, once a reserved call has looked for it
 }
 
-func (u *Usage) add(fuel int64, took time.Duration, err error) {
+// add counts a call. The extra fuel of a large record is not taken from the other records of its batch.
+func (u *Usage) add(fuel, extra int64, took time.Duration, err error) {
 	u.Fuel += fuel
 	u.Took += took
 	if err != nil && IsOutOfFuel(err) {
-		u.Endless += fuel
+		u.Endless += fuel - extra
 	}
 }
 
