@@ -56,6 +56,29 @@ func TestAggregateStoresTotalsOfEveryLength(t *testing.T) {
 	}
 }
 
+func TestAggregateContinuesSumsOfAnySize(t *testing.T) {
+	const half = "-85070591730234615865.843651857942052864" // -2^126 in units of the last place
+	for _, numbers := range [][]string{
+		slices.Repeat([]string{"1767225600000000001"}, 200), // Unix nanoseconds
+		{"1e20", "1e20", "0.5", "-1.5e20", "-1.5e20", "-1.5e20", "-0.25", "1e20", "1e20"},
+		{half, half, "1", half, "-1", half},
+	} {
+		p := newPartition(t, "aggregate")
+		p.configure(`{"fields":["n"]}`)
+		for i, n := range numbers {
+			p.play(fmt.Sprintf(`0 a {"n":%s} > a {%s}`, n, totalsOf(numbers[:i+1]...)))
+		}
+		for _, window := range []string{`"size":"10ms"`, `"gap":"10ms"`} {
+			p = newPartition(t, "aggregate")
+			p.configure(`{` + window + `,"fields":["n"]}`)
+			for _, n := range numbers {
+				p.play(`0 a {"n":` + n + `}`)
+			}
+			p.play(`9999999 b {} > a {"start":0,"end":10,` + totalsOf(numbers...) + "}")
+		}
+	}
+}
+
 const summedSessions = `{"gap":"10ms","fields":["n"]}`
 
 func TestAggregateMergesSumsBeyondTheLimit(t *testing.T) {

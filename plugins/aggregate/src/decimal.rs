@@ -2,7 +2,7 @@
 
 use crate::digits;
 
-const PLACES: i32 = 18;
+pub const PLACES: i32 = 18;
 pub const ONE: u128 = 10u128.pow(PLACES as u32);
 /// The inverse of 5^18 modulo 2^64. Multiplying by it divides a multiple of 5^18 exactly.
 const INVERSE: u64 = 0xc177_3b91_fac1_0669;

@@ -34,12 +34,9 @@ impl Stats {
     pub const PARTIAL: Self =
         Stats { count: 0, sum: Sum { wraps: 0, low: 0 }, min: 0, max: 0, partial: true, lost: false };
 
-    /// A failure also undoes what the record has added to other windows.
     #[inline(always)]
     pub fn add(&mut self, n: i128) {
-        let was_wide = self.is_wide() || self.lost;
         self.merge(&Stats { count: 1, sum: n.into(), min: n, max: n, ..Stats::default() });
-        assert!(was_wide || !self.is_wide(), "a sum is above 1.7e20");
     }
 
     #[inline(always)]
@@ -97,7 +94,7 @@ impl Stats {
         let mut s = Stats::default();
         each(stored, |name, value| match name {
             br#""count""# => s.count = digits::parse(value),
-            br#""sum""# => s.sum = decimal::parse(value).unwrap_or(0).into(),
+            br#""sum""# => s.sum = Sum::parse(value),
             br#""min""# => s.min = decimal::parse(value).unwrap_or(0),
             br#""max""# => s.max = decimal::parse(value).unwrap_or(0),
             br#""partial""# => s.partial = true,
@@ -106,7 +103,7 @@ impl Stats {
         s
     }
 
-    /// Like `parse`, but faster. It starts after the field's name, and fails if the field is partial.
+    /// Like `parse`, but faster. It starts after the field's name, and fails if the field is partial or its sum is wide.
     #[inline(always)]
     pub fn parse_complete(text: &mut Rendered) -> Option<Self> {
         let mut s = Stats { count: text.whole(br#":{"count":"#)?, ..Stats::default() };

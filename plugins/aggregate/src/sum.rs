@@ -1,4 +1,4 @@
-//! Sums that stay exact beyond the range of a decimal. Totals are merged in timers, which have no record to fail.
+//! Sums that stay exact beyond the range of a decimal.
 
 use crate::decimal;
 
@@ -30,6 +30,18 @@ impl Sum {
         }
         let (quotient, _) = self.divide(count);
         quotient as i128 * i128::from(self.wraps.signum())
+    }
+
+    /// Reads what `write` wrote.
+    pub fn parse(text: &[u8]) -> Self {
+        let sign = if text.starts_with(b"-") { -1 } else { 1 };
+        let places = text.iter().rev().position(|&c| c == b'.').unwrap_or(0);
+        let padding = std::iter::repeat_n(&b'0', decimal::PLACES as usize - places);
+        text.iter().filter(|c| c.is_ascii_digit()).chain(padding).fold(Sum::default(), |before, digit| {
+            let mut sum = Sum::from(sign * i128::from(digit - b'0'));
+            (0..10).for_each(|_| sum.add(before));
+            sum
+        })
     }
 
     pub fn write(self, to: &mut Vec<u8>) {
