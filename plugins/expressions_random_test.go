@@ -231,7 +231,7 @@ func TestRandomComparisonsWithANumber(t *testing.T) {
 		limit, operator := anyText(rng, "0", wholeNumber(rng, 4), wholeNumber(rng, 10), wholeNumber(rng, 20)), anyText(rng, "<", "<=", "==", ">=", ">")
 		t.Run(operator+limit, func(t *testing.T) {
 			g := load(t, "filter", fmt.Sprintf(`{"keep":"value.n %s %s"}`, operator, limit))
-			for _, other := range []string{`"1"`, "[]", "{}", "true", "null"} {
+			for _, other := range []string{"[]", "{}", "true", "null"} {
 				becomes(t, g, `{"n":`+other+`}`, "dropped")
 			}
 			for range 50 {
@@ -242,7 +242,7 @@ func TestRandomComparisonsWithANumber(t *testing.T) {
 				if !slices.Contains(orders[operator], rational(n).Cmp(rational(limit))) {
 					want = "dropped"
 				}
-				becomes(t, g, `{"n":`+n+`}`, want)
+				becomes(t, g, `{"n":`+n+`}`, want, `{"n":"`+n+`"}`, want)
 			}
 		})
 	}

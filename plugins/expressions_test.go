@@ -100,16 +100,17 @@ func TestChoicesAndComparisons(t *testing.T) {
 		"kept": {
 			`value.n % 5 == 0`, `value.n > value.o.p`, `5 < value.n`, `40 < value.items.price`, `'2025-01-01' < timestamp`, `1 == 1.0`,
 			`value.n * 1 < 1e30`, `value.big + 0 > 9007199254740992`, `1 / 3 < 0.33333333333333333333`, `headers.retries == value.n + 2`,
-			`value.s != value.n`, `value.z != value.z`, `lower(value.nothing) == null`, `value.n + 1 != null`, `value.n - 1 in [9, -9]`,
+			`value.n == string(value.n)`, `value.z != value.z`, `lower(value.nothing) == null`, `value.n + 1 != null`, `value.n - 1 in [9, -9]`,
 			`value.e == concat('abc', '` + "\n" + `')`, `value.tags contains value.n - 7`, `value.s contains substring(value.s, 2)`,
 			`upper(key) startsWith 'EU'`, `key endsWith string(value.n + 7)`, `upper(key) matches '^EU'`, `value.o == json('{ "p":1.5}')`,
 			`timestamp + 1d == '2026-01-02'`, `(value.n > 1) == value.t`, `value.n == 10 or 1 / 0 > 1`, `value.n == -1 or value.n > -1`,
 		},
 		"dropped": {
-			`value.z == value.z`, `value.nothing + 1 < 1`, `value.n == string(value.n)`, `value.s > value.n`, `value.tags == value.o`,
-			`coalesce(value.n, 0) contains '1'`,
+			`value.z == value.z`, `value.nothing + 1 < 1`, `value.tags == value.o`,
+			`coalesce(value.n, 0) contains '2'`,
 		},
 		"rejected 2: the condition failed: division by zero": {`value.n / 0 > 1`, `not value.n / 0 > 1`},
+		notComparable: {`value.s != value.n`, `value.s > value.n`, `value.s == 10`, `headers.region > 3`, `key == 1`},
 	} {
 		for _, condition := range conditions {
 			expectFates(t, "filter", `{"keep":`+quoted(condition)+`}`, want, sample)

@@ -33,9 +33,9 @@ func TestConditions(t *testing.T) {
 			`value.n == 1 or value.n == 10 and value.t == true`, `(value.n == 1 or value.n == 10) and not value.t == false`, `not not value.t exists`,
 		},
 		false: {
-			`value.n == '10'`, `value.s == 10`, `value.big == 9007199254740992`, `value.n > '1'`, `value.twice == 1`, `value.nothing == null`,
-			`value.tags == 'x'`, `value.tags contains 'z'`, `value.tags contains 'xy'`, `value.n contains '1'`, `value.o contains 'p'`,
-			`value.s matches '^ame'`, `value.s in []`, `value.t == 'true'`, `headers.nothing exists`, `headers.region > 3`, `key == 'eu-1'`,
+			`value.n == '11'`, `value.big == 9007199254740992`, `value.n > '11'`, `value.twice == 1`, `value.nothing == null`,
+			`value.tags == 'x'`, `value.tags contains 'z'`, `value.tags contains 'xy'`, `value.n contains '2'`, `value.o contains 'p'`,
+			`value.s matches '^ame'`, `value.s in []`, `value.t == 'false'`, `headers.nothing exists`, `key == 'eu-1'`,
 			`timestamp > '2026-02-28T23:59:59Z'`, `value.n == 10 and value.n == 11`, `not (value.n == 10 or value.n == 11)`, `value.price == 5`,
 		},
 	} {

@@ -1,8 +1,9 @@
 //! Compiles and evaluates expressions.
 
-use crate::variables;
+use crate::{compare, variables};
 use interpreter::common::types::{CelBool, CelString};
-use interpreter::{add_member_overload, add_overload, Context, Env, ExecutionError, Program, Value};
+use interpreter::parser::Parser;
+use interpreter::{add_member_overload, add_overload, Context, Env, ExecutionError, IdedExpr, Value};
 use regex_lite::Regex;
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -18,11 +19,11 @@ thread_local! {
     static PATTERNS: RefCell<Vec<Regex>> = const { RefCell::new(Vec::new()) };
 }
 
-pub struct Condition(Program);
+pub struct Condition(IdedExpr);
 
 impl Condition {
     pub fn new(text: &str) -> Result<Self, String> {
-        let program = Program::compile(text).map_err(|e| {
+        let mut program = Parser::default().parse(text).map_err(|e| {
             let first = e.errors.first().map(|e| format!("at line {}, column {}: {}", e.pos.0, e.pos.1, e.msg));
             format!("is not valid CEL {}", first.unwrap_or_default())
         })?;
@@ -38,6 +39,7 @@ impl Condition {
         if references.has_function("timestamp") || references.has_function("duration") {
             return Err("uses timestamp() or duration(), which are not supported; compare milliseconds".into());
         }
+        compare::rewrite(&mut program);
         Ok(Condition(program))
     }
 
@@ -47,11 +49,14 @@ impl Condition {
 
     /// The error does not quote the record, unlike most of the library's messages: it reaches dead-letter headers.
     pub fn holds(&self, scope: &Context) -> Result<bool, String> {
-        let why = match self.0.execute(scope) {
+        let why = match scope.resolve(&self.0) {
             Ok(Value::Bool(result)) => return Ok(result),
             Ok(_) => "the result is not a boolean".into(),
             Err(ExecutionError::NoSuchKey(_)) => "a field is missing; test it with has()".into(),
             Err(e @ (ExecutionError::NoSuchOverload(_) | ExecutionError::UndeclaredReference(_))) => e.to_string(),
+            Err(ExecutionError::FunctionError { function, .. }) if function == compare::BY_VALUE => {
+                "a number is compared with text that is not a number; compare texts with string()".into()
+            }
             Err(ExecutionError::FunctionError { function, .. }) => format!("an argument of {function} is invalid"),
             Err(ExecutionError::DivisionByZero(_) | ExecutionError::RemainderByZero(_)) => "division by zero".into(),
             Err(ExecutionError::Overflow(..)) => "integer overflow".into(),
@@ -62,12 +67,13 @@ impl Condition {
     }
 }
 
-/// The standard library, with a `matches` that compiles each pattern once.
+/// The standard library, with a `matches` that compiles each pattern once, and with comparisons by value.
 pub fn context() -> Context<'static, 'static> {
     let mut env = Env::stdlib();
     add_overload!(env, fn matches: (CelString, CelString) -> Result<CelBool>, id = "matches")
         .and(add_member_overload!(env, fn matches: (CelString, CelString) -> Result<CelBool>))
         .expect("the library declares matches only with its regex feature");
+    compare::declare(&mut env);
     Context::with_env(Arc::new(env))
 }
 

@@ -1,5 +1,6 @@
 //! Filters and routes records by expressions in the Common Expression Language.
 
+mod compare;
 mod condition;
 mod variables;
 

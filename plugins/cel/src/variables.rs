@@ -1,6 +1,7 @@
 //! Converts the parts of a record to CEL values.
 
-use interpreter::common::types::{CelBool, CelDouble, CelInt, CelList, CelMap, CelMapKey, CelNull, CelString, CelUInt};
+use crate::compare;
+use interpreter::common::types::{CelBool, CelInt, CelList, CelMap, CelMapKey, CelNull, CelString};
 use interpreter::common::value::Val;
 use json::{elements, kind, leaves, members, text, Kind};
 use std::borrow::Cow;
@@ -46,22 +47,13 @@ fn parse(value: &[u8]) -> Result<Value<'_>, String> {
         .ok_or_else(|| format!("the value is nested more than {MAX_DEPTH} levels deep"))
 }
 
-/// Converts valid JSON. Integers become `int`, or `uint` if they are too large, so that 64-bit ids stay exact.
+/// Converts valid JSON.
 fn convert(value: &[u8], depth: usize) -> Option<Value<'_>> {
     Some(match kind(value) {
         Kind::Null => Box::new(CelNull),
         Kind::Bool => Box::new(CelBool::from(value == b"true")),
         Kind::String => Box::new(string(text(value))),
-        Kind::Number => {
-            let digits = std::str::from_utf8(value).ok()?;
-            if let Ok(int) = digits.parse::<i64>() {
-                Box::new(CelInt::from(int))
-            } else if let Ok(uint) = digits.parse::<u64>() {
-                Box::new(CelUInt::from(uint))
-            } else {
-                Box::new(CelDouble::from(digits.parse::<f64>().ok()?))
-            }
-        }
+        Kind::Number => compare::number(std::str::from_utf8(value).ok()?)?,
         Kind::Array => {
             let (depth, mut list) = (depth.checked_sub(1)?, Vec::new());
             elements(value, |element| list.push(element)).ok()?;

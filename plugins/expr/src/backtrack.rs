@@ -1,5 +1,5 @@
 //! Matches simple regular expressions in ASCII text by backtracking, which is many times faster than the library. It gives up
-//! after a number of steps, so a search stays linear.
+//! after a number of steps for each byte, so a search stays linear.
 
 /// Bounds the depth of the recursion.
 const MAX_NODES: usize = 64;
@@ -49,6 +49,7 @@ impl Program {
         let anchored = matches!(self.0[..], [Node::Jump(_), Node::Start, ..]);
         for start in from..=if anchored { from } else { text.len() } {
             search.slots[0] = start;
+            search.steps += self.0.len() as isize;
             let matches = text.get(start).is_none_or(u8::is_ascii).then(|| search.matches(0, start));
             match matches.flatten() {
                 None => return Outcome::Unknown(start),

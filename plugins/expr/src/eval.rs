@@ -1,10 +1,12 @@
 //! Finds out whether a condition holds for a record.
 
+use crate::numeral::{self, NOT_COMPARABLE};
 use crate::scope::Facts;
 use crate::short::Short;
 use crate::term::{Case, Term};
-use crate::{Expr, Literal, Subject, Test};
-use json::{compare_numbers, digits, elements, is_number, kind, text, Kind};
+use crate::{Expr, Literal, Subject, Test, Truth};
+use json::{compare_numbers, digits, elements, kind, plain_text, text, Kind};
+use std::borrow::Cow;
 use std::cmp::Ordering;
 use wasmill::bytes;
 
@@ -22,7 +24,7 @@ impl<'a> Facts<'a> {
         let (e, negated) = if let Expr::Not(inner) = e { (&**inner, true) } else { (e, false) };
         let holds = match e {
             Expr::Test(Subject::Field(path), test) => self.field_passes(*path, test),
-            Expr::Test(Subject::Key, test) => part_passes(self.record.key(), test),
+            Expr::Test(Subject::Key, test) => self.part_passes(self.record.key(), test),
             Expr::Computed(comparison) => self.relates(comparison),
             _ => self.evaluate(e),
         };
@@ -42,24 +44,52 @@ impl<'a> Facts<'a> {
             Expr::Computed(comparison) => self.relates(comparison),
             _ => self.evaluate(e),
         };
-        cases.iter().find(|case| case.conditions.iter().all(holds)).map(|case| &case.result)
+        cases.iter().find(|case| !self.any_is(false, &case.conditions, holds)).map(|case| &case.result)
     }
 
     #[inline(never)]
     pub(crate) fn evaluate(&self, e: &'a Expr) -> bool {
         match e {
-            Expr::Any(list) => list.iter().any(|e| self.hold(e)),
-            Expr::All(list) => list.iter().all(|e| self.hold(e)),
+            Expr::Any(list) => self.any_is(true, list, |e| self.hold(e)),
+            Expr::All(list) => !self.any_is(false, list, |e| self.hold(e)),
             Expr::Not(e) => !self.hold(e),
             Expr::Test(subject, test) => self.passes(subject, test),
             Expr::Computed(comparison) => self.relates(comparison),
         }
     }
 
+    /// Whether one of the conditions has the result that decides an `or` (true) or an `and` (false). The faults of the others
+    /// then do not count, whatever their order.
+    #[inline(always)]
+    fn any_is(&self, decisive: bool, list: &'a [Expr], holds: impl Fn(&'a Expr) -> bool) -> bool {
+        let fault = &self.scratch.fault;
+        let mut rest = if fault.get().is_none() { list } else { &[] };
+        while let Some(e) = rest.split_off_first() {
+            let result = holds(e);
+            if fault.get().is_some() {
+                return self.any_is_despite_fault(decisive, rest);
+            }
+            if result == decisive {
+                return true;
+            }
+        }
+        false
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn any_is_despite_fault(&self, decisive: bool, rest: &'a [Expr]) -> bool {
+        let fault = &self.scratch.fault;
+        let first = fault.take();
+        let decided = rest.iter().any(|e| (self.evaluate(e), fault.take()) == (decisive, None));
+        fault.set(first.filter(|_| !decided));
+        decided
+    }
+
     /// Whether one of the values that the subject has passes the test.
     #[inline(never)]
     fn passes(&self, subject: &Subject, test: &Test) -> bool {
-        let part = |part: Option<&[u8]>| part_passes(part, test);
+        let part = |part: Option<&[u8]>| self.part_passes(part, test);
         match subject {
             Subject::Field(path) => self.field_passes(*path, test),
             Subject::Value => part(self.record.value()),
@@ -73,29 +103,43 @@ impl<'a> Facts<'a> {
 
     #[inline(always)]
     fn field_passes(&self, path: usize, test: &Test) -> bool {
+        let mut result = Truth::False;
         for f in self.found {
-            if f.path == path && passes(Seen::Json(&self.value[f.start..f.end]), test) {
-                return true;
+            if f.path == path {
+                match passes(Seen::Json(&self.value[f.start..f.end]), test) {
+                    Truth::True => return true,
+                    Truth::Unknown => result = Truth::Unknown,
+                    Truth::False => (),
+                }
             }
         }
-        false
+        self.decide(result)
+    }
+
+    #[inline(always)]
+    fn part_passes(&self, part: Option<&[u8]>, test: &Test) -> bool {
+        matches!(part, Some(p) if self.decide(passes(Seen::Text(p), test)))
+    }
+
+    /// Raises a fault for a comparison without a result.
+    #[inline(always)]
+    pub(crate) fn decide(&self, result: Truth) -> bool {
+        if result == Truth::Unknown {
+            self.scratch.fail::<()>(NOT_COMPARABLE);
+        }
+        result == Truth::True
     }
 }
 
+/// The cheapest tests are inlined. The result is unknown if a number is compared with text that is not a number.
 #[inline(always)]
-fn part_passes(part: Option<&[u8]>, test: &Test) -> bool {
-    matches!(part, Some(p) if passes(Seen::Text(p), test))
-}
-
-/// The cheapest tests are inlined.
-#[inline(always)]
-fn passes(seen: Seen, test: &Test) -> bool {
+fn passes(seen: Seen, test: &Test) -> Truth {
     match (test, seen) {
         (Test::Whole(range, exact), Seen::Json(v)) => {
-            digits::whole(v).map_or_else(|| json_passes(v, exact), |n| range.contains(&n))
+            digits::whole(v).map_or_else(|| json_passes(v, exact), |n| range.contains(&n).into())
         }
         (Test::In(list), _) if list.len() == 1 => equal(seen, &list[0]),
-        (Test::StartsWith(start), Seen::Text(t)) => bytes::starts_with(t, start),
+        (Test::StartsWith(start), Seen::Text(t)) => bytes::starts_with(t, start).into(),
         (_, Seen::Json(v)) => json_passes(v, test),
         _ => passes_any_test(seen, test),
     }
@@ -103,16 +147,19 @@ fn passes(seen: Seen, test: &Test) -> bool {
 
 /// Its arguments stay in registers. The caller of `passes_any_test` stores a `Seen`, even if the call is not needed.
 #[inline(never)]
-fn json_passes(json: &[u8], test: &Test) -> bool {
+fn json_passes(json: &[u8], test: &Test) -> Truth {
     passes_any_test(Seen::Json(json), test)
 }
 
 #[inline(never)]
-fn passes_any_test(seen: Seen, test: &Test) -> bool {
+fn passes_any_test(seen: Seen, test: &Test) -> Truth {
     match test {
-        Test::Exists => true,
-        Test::In(list) => list.iter().any(|l| equal(seen, l)),
-        Test::Compare(wanted, literal) => compare(seen, literal).is_some_and(|o| wanted.contains(&o)),
+        Test::Exists => Truth::True,
+        Test::In(list) => match any(list.iter().map(|literal| equal(seen, literal))) {
+            Truth::Unknown if list.iter().any(|literal| matches!(literal, Literal::String(_))) => Truth::False,
+            result => result,
+        },
+        Test::Compare(wanted, literal) => compare(seen, literal, wanted),
         Test::Whole(_, exact) => passes_any_test(seen, exact),
         Test::Contains(literal) => contains(seen, literal),
         Test::StartsWith(start) => with_text(seen, |t| bytes::starts_with(t, start)),
@@ -121,50 +168,88 @@ fn passes_any_test(seen: Seen, test: &Test) -> bool {
     }
 }
 
-/// Whether the text of a string, of a key or of a header passes; other values have none.
-fn with_text(seen: Seen, passes: impl Fn(&[u8]) -> bool) -> bool {
+/// The maximum of the results, up to the first that is true.
+#[inline(always)]
+pub(crate) fn any(results: impl Iterator<Item = Truth>) -> Truth {
+    let mut most = Truth::False;
+    for result in results {
+        match result {
+            Truth::True => return result,
+            Truth::Unknown => most = result,
+            Truth::False => (),
+        }
+    }
+    most
+}
+
+/// Whether the text of a value passes. A number has its plain form. Null, objects and arrays have no text.
+fn with_text(seen: Seen, passes: impl Fn(&[u8]) -> bool) -> Truth {
     match seen {
-        Seen::Text(t) => passes(t),
-        Seen::Json(v) => kind(v) == Kind::String && passes(&text(v)),
+        Seen::Text(t) => passes(t).into(),
+        Seen::Json([b'n' | b'{' | b'[', ..]) => Truth::False,
+        Seen::Json(v) => passes(&plain_text(v).0).into(),
     }
 }
 
 #[inline(always)]
-fn equal(seen: Seen, literal: &Literal) -> bool {
+fn equal(seen: Seen, literal: &Literal) -> Truth {
     match (literal, seen) {
-        (Literal::String(s), Seen::Json(v)) => match v.len().cmp(&(s.len() + 2)) {
+        (Literal::String(s), Seen::Json(v @ [b'"', ..])) => Truth::from(match v.len().cmp(&(s.len() + 2)) {
             Ordering::Less => false,
-            Ordering::Equal => v[0] == b'"' && bytes::equal(&v[1..v.len() - 1], s),
+            Ordering::Equal => bytes::equal(&v[1..v.len() - 1], s),
             // Only escapes can make up for the difference, and the first character usually decides without decoding.
-            Ordering::Greater => (v[1] == b'\\' || s.first() == Some(&v[1])) && v[0] == b'"' && text(v)[..] == s[..],
-        },
-        (Literal::String(s), Seen::Text(t)) => bytes::equal(t, s),
-        (Literal::Number(_), _) => compare(seen, literal) == Some(Ordering::Equal),
-        (Literal::Bool(b), Seen::Json(v) | Seen::Text(v)) => bytes::equal(v, if *b { b"true" } else { b"false" }),
-        (Literal::Null, Seen::Json(v)) => v == b"null",
-        (Literal::Null, Seen::Text(_)) => false,
+            Ordering::Greater => (v[1] == b'\\' || s.first() == Some(&v[1])) && text(v)[..] == s[..],
+        }),
+        (Literal::String(s), Seen::Text(t)) => bytes::equal(t, s).into(),
+        (Literal::String(s), Seen::Json(v)) => spells(s, v).into(),
+        (Literal::Number(_), _) => compare(seen, literal, &[Ordering::Equal]),
+        (Literal::Bool(b), Seen::Json([first @ (b't' | b'f'), ..])) => (*b == (*first == b't')).into(),
+        (Literal::Bool(b), _) => with_text(seen, |t| t.eq_ignore_ascii_case(if *b { b"true" } else { b"false" })),
+        (Literal::Null, Seen::Json(v)) => (v == b"null").into(),
+        (Literal::Null, Seen::Text(_)) => Truth::False,
     }
 }
 
-/// Compares numbers with numbers and texts with texts; others have no order.
-fn compare(seen: Seen, literal: &Literal) -> Option<Ordering> {
-    match (literal, seen) {
-        (Literal::Number(n), Seen::Json(v)) => (kind(v) == Kind::Number).then(|| compare_numbers(v, n)),
-        (Literal::Number(n), Seen::Text(t)) => is_number(t).then(|| compare_numbers(t, n)),
-        (Literal::String(s), Seen::Json(v)) => (kind(v) == Kind::String).then(|| text(v)[..].cmp(s)),
-        (Literal::String(s), Seen::Text(t)) => Some(t.cmp(s)),
-        _ => None,
+/// Whether a literal in quotes spells a JSON number or boolean. Any other literal is known to differ, so that
+/// `value.total != 'n/a'` can guard a comparison.
+#[inline(never)]
+fn spells(literal: &[u8], json: &[u8]) -> bool {
+    match kind(json) {
+        Kind::Number => numeral::parse(literal).is_some_and(|n| compare_numbers(json, &n).is_eq()),
+        Kind::Bool => literal.eq_ignore_ascii_case(json),
+        _ => false,
     }
+}
+
+/// Whether the order of a value and a literal is a wanted one. Only numbers and texts have an order.
+fn compare(seen: Seen, literal: &Literal, wanted: &[Ordering]) -> Truth {
+    let text = match seen {
+        Seen::Text(t) => Some(Cow::Borrowed(t)),
+        Seen::Json(v @ [b'"', ..]) => Some(text(v)),
+        Seen::Json(v) if kind(v) == Kind::Number => None,
+        Seen::Json(_) => return Truth::False,
+    };
+    let (Seen::Json(v) | Seen::Text(v)) = seen;
+    let order = match (text, literal) {
+        (None, Literal::Number(n)) => Some(compare_numbers(v, n)),
+        (None, Literal::String(s)) => numeral::parse(s).map(|n| compare_numbers(v, &n)),
+        (Some(t), Literal::Number(n)) => numeral::parse(&t).map(|t| compare_numbers(&t, n)),
+        (Some(t), Literal::String(s)) => Some(t[..].cmp(s)),
+        _ => return Truth::False,
+    };
+    order.map_or(Truth::Unknown, |order| wanted.contains(&order).into())
 }
 
 /// Whether a text has a part that is the literal, or an array an element.
-fn contains(seen: Seen, literal: &Literal) -> bool {
+fn contains(seen: Seen, literal: &Literal) -> Truth {
     if let Seen::Json(array @ [b'[', ..]) = seen {
-        let mut found = false;
-        return elements(array, |at| found |= equal(Seen::Json(&array[at]), literal)).is_ok() && found;
+        let mut found = Truth::False;
+        let valid = elements(array, |at| found = found.max(equal(Seen::Json(&array[at]), literal)));
+        return valid.map_or(Truth::False, |_| found);
     }
     match literal {
         Literal::String(part) => with_text(seen, |t| json::contains(t, part)),
-        _ => false,
+        Literal::Number(n) => with_text(seen, |t| json::contains(t, &plain_text(n).0)),
+        _ => Truth::False,
     }
 }

@@ -1,13 +1,14 @@
 //! Evaluates the calls of functions. `calls` has checked their arguments.
 
 use crate::decimal::{Decimal, Rounding, PLACES};
+use crate::numeral;
 use crate::pattern::Pattern;
 use crate::scope::Facts;
 use crate::term::Term;
 use crate::text;
 use crate::time::{self, Date, DAY};
 use crate::value::{Value, OUT_OF_RANGE};
-use json::{elements, is_number};
+use json::elements;
 use std::cmp::Ordering;
 use std::ops::ControlFlow;
 
@@ -137,7 +138,7 @@ impl<'a> Facts<'a> {
     fn math(&self, function: Math, args: &'a [Term]) -> Option<Decimal> {
         match function {
             Math::Number => match self.any_of(&args[0])? {
-                value if value.is_text() => self.parse_number(self.to_text(&value)?.trim_ascii()),
+                value if value.is_text() => self.parse_number(self.to_text(&value)?),
                 Value::Bool(b) => Some(i64::from(b).into()),
                 value => self.to_number(&value),
             },
@@ -153,17 +154,10 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// Unlike JSON, it accepts a plus sign and leading zeros.
     #[inline(never)]
     fn parse_number(&self, text: &[u8]) -> Option<Decimal> {
-        let mut digits = text.strip_prefix(b"-").or(text.strip_prefix(b"+")).unwrap_or(text);
-        while let [b'0', b'0'..=b'9', ..] = digits {
-            digits = &digits[1..];
-        }
-        if !digits.first().is_some_and(u8::is_ascii_digit) || !is_number(digits) {
-            return self.scratch.fail("the argument of number is not a number");
-        }
-        self.to_number(&Value::Json(digits)).map(|n| if text[0] == b'-' { n.negated() } else { n })
+        let number = numeral::parse(text).or_else(|| self.scratch.fail("the argument of number is not a number"))?;
+        self.to_number(&Value::Json(&number))
     }
 
     /// A literal takes no call.

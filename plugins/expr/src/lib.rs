@@ -9,6 +9,7 @@ mod decimal;
 mod eval;
 mod functions;
 mod lexer;
+mod numeral;
 mod operands;
 mod parser;
 mod pattern;
@@ -23,7 +24,6 @@ mod value;
 mod write;
 
 pub use scope::{Expression, Facts, Failure, Reads, Scope, CODE_FAULT, MAX_BYTES, TOO_LARGE};
-pub use tombstone::Truth;
 
 use json::Found;
 use pattern::Pattern;
@@ -31,6 +31,26 @@ use relation::Comparison;
 use std::cmp::Ordering;
 use std::ops::Range;
 use wasmill::Record;
+
+/// The result of a test that may lack a value, or be unable to compare it. In this order, `and` is the minimum and `or` is
+/// the maximum.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Truth {
+    False,
+    Unknown,
+    True,
+}
+
+impl From<bool> for Truth {
+    #[inline(always)]
+    fn from(holds: bool) -> Self {
+        if holds {
+            Truth::True
+        } else {
+            Truth::False
+        }
+    }
+}
 
 /// A condition, or a part of one.
 #[repr(u32)] // see `Term`
@@ -130,6 +150,7 @@ impl Conditions {
     #[cold]
     #[inline(never)]
     fn after_fault(&mut self, why: &'static str, r: &Record) -> Result<Option<usize>, Failure> {
+        self.scope.scratch.fault.set(None);
         if !self.is_tombstone(r) {
             return Err(Failure::Fault(why));
         }

@@ -1,11 +1,12 @@
 //! Evaluates the tests that have a computed side.
 
+use crate::eval::any;
 use crate::functions::{Function, Text};
 use crate::pattern::Pattern;
 use crate::scope::Facts;
 use crate::term::Term;
 use crate::value::Value;
-use crate::{text, Literal};
+use crate::{text, Literal, Truth};
 use json::elements;
 use std::cmp::Ordering;
 
@@ -78,13 +79,20 @@ impl<'a> Facts<'a> {
             let is_null = |term: &Term| matches!(term, Term::Literal(Literal::Null));
             return Some(matches!(&c.relation, Relation::In(list) if list.iter().any(is_null)));
         };
-        let only_text = |value: &Value<'a>| value.is_text().then(|| self.to_text(value))?;
+        let only_text = |value: &Value<'a>| match value {
+            Value::Json([b'{' | b'[', ..]) => None,
+            _ => self.to_text(value),
+        };
         let text = |term| only_text(&self.any_of(term)?);
         Some(match (&c.relation, left) {
             (Relation::In(list), _) => {
-                list.iter().any(|term| self.any_of(term).is_some_and(|v| self.equal(left, &v) == Some(true)))
+                let equal = |term| self.any_of(term).map_or(Truth::False, |right| self.equal(left, &right));
+                self.decide_search(any(list.iter().map(equal)), list)
             }
-            (Relation::Compare(_, right), _) => c.wanted & bit(self.order(left, &self.any_of(right)?)?) != 0,
+            (Relation::Compare(_, right), _) => match self.order(left, &self.any_of(right)?) {
+                Ok(order) => c.wanted & bit(order) != 0,
+                Err(result) => self.decide(result),
+            },
             (Relation::Contains(right), Value::Json(array @ [b'[', ..])) => self.has_element(array, right),
             (Relation::Contains(right), _) => json::contains(only_text(left)?, text(right)?),
             (Relation::StartsWith(right), _) => only_text(left)?.starts_with(text(right)?),
@@ -95,13 +103,19 @@ impl<'a> Facts<'a> {
 
     #[inline(never)]
     fn has_element(&self, array: &'a [u8], term: &'a Term) -> bool {
-        let (wanted, mut found) = (self.any_of(term), false);
+        let (wanted, mut found) = (self.any_of(term), Truth::False);
         let valid = elements(array, |at| {
-            found |= match (Value::of_json(&array[at]), &wanted) {
-                (Some(element), Some(wanted)) => self.equal(&element, wanted) == Some(true),
-                (element, _) => element.is_none() && matches!(term, Term::Literal(Literal::Null)),
-            }
+            found = found.max(match (Value::of_json(&array[at]), &wanted) {
+                (Some(element), Some(wanted)) => self.equal(&element, wanted),
+                (element, _) => (element.is_none() && matches!(term, Term::Literal(Literal::Null))).into(),
+            })
         });
-        valid.is_ok() && found
+        valid.is_ok() && self.decide_search(found, std::slice::from_ref(term))
+    }
+
+    /// Is `decide` for a search. A literal in quotes among the wanted terms shows that text is expected, so it is no fault.
+    fn decide_search(&self, result: Truth, wanted: &[Term]) -> bool {
+        result == Truth::True
+            || !wanted.iter().any(|term| matches!(term, Term::Literal(Literal::String(_)))) && self.decide(result)
     }
 }

@@ -4,17 +4,9 @@
 //! headers, that selected those records. Tests of the missing parts are unknown, as in SQL's three-valued logic.
 
 use crate::scope::Facts;
-use crate::{Conditions, Expr, Subject, Test};
+use crate::{Conditions, Expr, Subject, Test, Truth};
 use json::Settings;
 use wasmill::Record;
-
-/// The result of a condition. In this order, `and` is the minimum and `or` is the maximum.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Truth {
-    False,
-    Unknown,
-    True,
-}
 
 impl Conditions {
     /// Reads the "tombstones" setting.
@@ -53,8 +45,7 @@ fn evaluate<'a>(e: &'a Expr, facts: &Facts<'a>) -> Truth {
         Expr::Computed(c) if c.parts & (wasmill::VALUE | wasmill::HEADERS) != 0 => Truth::Unknown,
         Expr::Test(..) | Expr::Computed(_) => match (facts.evaluate(e), facts.scratch.fault.take()) {
             (_, Some(_)) => Truth::Unknown,
-            (true, _) => Truth::True,
-            (false, _) => Truth::False,
+            (holds, None) => holds.into(),
         },
     }
 }

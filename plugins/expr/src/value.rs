@@ -2,7 +2,7 @@
 
 use crate::decimal::Decimal;
 use crate::scope::{Expression, Facts};
-use crate::{text, time};
+use crate::{numeral, text, time, Truth};
 use json::{compare_numbers, is_number, plain_value, respelled, unquote};
 use std::cmp::Ordering;
 use wasmill::bytes::equal;
@@ -107,31 +107,38 @@ impl<'a> Facts<'a> {
         time.or_else(|| self.scratch.fail(NOT_A_TIME))
     }
 
-    /// Compares texts with texts and numbers with numbers. Other values have no order.
+    /// Compares two texts by their bytes, and a number with a number or a text by value. Other values have no order. The error
+    /// is the result of every test of the two.
     #[inline(never)]
-    pub(crate) fn order(&self, a: &Value<'a>, b: &Value<'a>) -> Option<Ordering> {
+    pub(crate) fn order(&self, a: &Value<'a>, b: &Value<'a>) -> Result<Ordering, Truth> {
+        let text = |value: &Value<'a>| self.to_text(value).ok_or(Truth::False);
         if a.is_text() && b.is_text() {
-            return Some(self.to_text(a)?.cmp(self.to_text(b)?));
+            return Ok(text(a)?.cmp(text(b)?));
         }
         if let (Some(a), Some(b)) = (a.exact(), b.exact()) {
-            return Some(a.compare(b));
+            return Ok(a.compare(b));
         }
-        let digits =
-            |value: &Value<'a>| if let Value::Number(_) = value { self.to_text(value) } else { value.digits() };
-        Some(compare_numbers(digits(a)?, digits(b)?))
+        if ![a, b].iter().all(|value| value.is_text() || value.is_number()) {
+            return Err(Truth::False);
+        }
+        let number = |value: &Value<'a>| match value.digits() {
+            Some(digits) => Ok(digits.into()),
+            None => numeral::parse(self.to_text(value).ok_or(Truth::False)?).ok_or(Truth::Unknown),
+        };
+        Ok(compare_numbers(&number(a)?, &number(b)?))
     }
 
     #[inline(never)]
-    pub(crate) fn equal(&self, a: &Value<'a>, b: &Value<'a>) -> Option<bool> {
-        Some(match (a, b) {
-            _ if a.is_text() && b.is_text() => equal(self.to_text(a)?, self.to_text(b)?),
-            (Value::Bool(_), Value::Bool(_) | Value::Bytes(_)) | (Value::Bytes(_), Value::Bool(_)) => {
-                self.to_text(a) == self.to_text(b)
-            }
+    pub(crate) fn equal(&self, a: &Value<'a>, b: &Value<'a>) -> Truth {
+        let texts = |same: fn(&[u8], &[u8]) -> bool| self.to_text(a).zip(self.to_text(b)).is_some_and(|(a, b)| same(a, b));
+        Truth::from(match (a, b) {
+            _ if a.is_text() && b.is_text() => texts(equal),
+            (Value::Bool(a), Value::Bool(b)) => a == b,
+            (Value::Bool(_), other) | (other, Value::Bool(_)) => other.is_text() && texts(<[u8]>::eq_ignore_ascii_case),
             (Value::Json(a @ [b'{' | b'[', ..]), Value::Json(b @ [b'{' | b'[', ..])) => {
                 plain_value(a).0 == plain_value(b).0
             }
-            _ => self.order(a, b)? == Ordering::Equal,
+            _ => return self.order(a, b).map_or_else(|result| result, |order| order.is_eq().into()),
         })
     }
 
