@@ -4,6 +4,7 @@ package plugins_test
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"math/rand/v2"
@@ -219,7 +220,7 @@ func TestPIIInKeysAndHeaders(t *testing.T) {
 	update := record.Record{Key: []byte("ann@x.org"), Value: []byte("v"), Headers: []record.RecordHeader{
 		{Key: []byte("null")}, {Key: []byte("peer"), Value: []byte("10.0.0.1:80")},
 	}}
-	g := load(t, "pii", `{"keys":true,"headers":true,"secret":"0123456789abcdef"}`)
+	g := load(t, "pii", `{"secret":"0123456789abcdef"}`)
 	got := g.Run(update, record.Record{Key: update.Key}, record.Record{Key: []byte("k"), Value: update.Key}).Own
 	if h := got[0].Headers; string(got[0].Key) != hash || h[0].Value != nil || string(h[1].Value) != "[ip]:80" {
 		t.Errorf("key %s, headers %q", got[0].Key, h)
@@ -230,10 +231,55 @@ func TestPIIInKeysAndHeaders(t *testing.T) {
 	if string(got[2].Key) != "k" || string(got[2].Value) != "[email]" {
 		t.Errorf("key %s, value %s", got[2].Key, got[2].Value)
 	}
-	expectFates(t, "pii", `{}`, "kept", update)
-	expectFates(t, "pii", `{"keys":true,"on_found":"reject"}`, "rejected 2: the key has an e-mail address", update)
-	expectFates(t, "pii", `{"headers":true,"on_found":"reject"}`, "rejected 2: a header has an IP address", update)
-	refusals(t, "pii", map[string]string{`{"keys":true}`: `needs a "secret"`})
+	expectFates(t, "pii", `{"keys":false,"headers":false}`, "kept", update)
+	const needsSecret = `rejected 2: the key has an e-mail address; ` +
+		`give pii a "secret" to hash such keys, or set "keys": false to keep them readable`
+	for _, config := range []string{`{}`, `{"fields":["a"]}`, `{"keys":true}`} {
+		expectFates(t, "pii", config, needsSecret+"; "+needsSecret, update, record.Record{Key: update.Key})
+	}
+	expectFates(t, "pii", `{"on_found":"reject"}`, "rejected 2: the key has an e-mail address", update)
+	expectFates(t, "pii", `{"keys":false,"on_found":"reject"}`, "rejected 2: a header has an IP address", update)
+	refusals(t, "pii", map[string]string{`{"secret":"short"}`: `"secret" is too short`})
+}
+
+func withHeader(name, value string) record.Record {
+	return record.Record{Key: []byte("k"), Value: []byte("v"), Headers: []record.RecordHeader{{Key: []byte(name), Value: []byte(value)}}}
+}
+
+func TestPIIPassesBinaryKeysAndHeaders(t *testing.T) {
+	for _, data := range []string{"\x00\x00\x00\x00\x00\x00\x00\x07", "\x00\x00\x00\x00\x01\x1eann@example.org", "\x9f\x01 10.0.0.1"} {
+		r := withHeader("h", data)
+		r.Key = []byte(data)
+		expectFates(t, "pii", `{}`, "kept", r)
+		expectFates(t, "pii", `{"secret":"0123456789abcdef"}`, "kept", r)
+	}
+}
+
+func TestPIIReadsTheNamesOfHeaders(t *testing.T) {
+	g := load(t, "pii", `{}`)
+	for header, want := range map[string]string{
+		"phone=0171 1234567": "phone=[phone]", "x=4111111111111111": `x=[card]`, "ann@x.org=1": "[email]=1", "x=1.2.3.4": "x=[ip]",
+		`user={"mail":"ann@x.org"}`: `user={"mail":"[email]"}`, "order-id=4111111111111111": "", "version=1.2.3.4": "",
+		"traceparent=00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01": "", "sent=1767225600000": "",
+		"request=123e4567-e89b-12d3-a456-426614174000": "",
+	} {
+		name, value, _ := strings.Cut(header, "=")
+		h := g.Run(withHeader(name, value)).Own[0].Headers[0]
+		if got := string(h.Key) + "=" + string(h.Value); got != cmp.Or(want, header) {
+			t.Errorf("%s becomes %s", header, got)
+		}
+	}
+}
+
+func TestPIIKeepsATombstoneWithPersonalHeaders(t *testing.T) {
+	tombstone := withHeader("by", "ann@x.org")
+	tombstone.Value = nil
+	for _, action := range []string{"mask", "reject", "drop"} {
+		got := load(t, "pii", `{"on_found":"`+action+`"}`).Run(tombstone).Own
+		if len(got) != 1 || string(got[0].Key) != "k" || got[0].Value != nil || string(got[0].Headers[0].Value) != "[email]" {
+			t.Errorf("%s: %+v", action, got)
+		}
+	}
 }
 
 // TestPIIKeepsJSONValid joins fragments that drive the detectors to the edges of a text.

@@ -74,6 +74,14 @@ func TestRedactRefuses(t *testing.T) {
 	})
 }
 
+func TestRedactGivesNullNoPseudonym(t *testing.T) {
+	g := load(t, "redact", `{"hash":["a"],"mask":["m"],"keep_last":2,"key":"0123456789abcdef"}`)
+	becomes(t, g, `[{"a": null },{"m":null}]`, `[{"a": null },{"m":"[redacted]"}]`)
+	if got := fates(g.Run(record.Record{Value: []byte(`{"a":"null"}`)}))[0]; len(got) != len(`{"a":""}`)+64 {
+		t.Errorf("the text null becomes %s", got)
+	}
+}
+
 // TestRedactHostileValues takes deep, long and repetitive values.
 func TestRedactHostileValues(t *testing.T) {
 	deep := func(n int, inner string) string { return strings.Repeat("[", n) + inner + strings.Repeat("]", n) }

@@ -1,4 +1,4 @@
-//! Masks personal data in values and, optionally, in keys and headers.
+//! Masks personal data in values, keys and headers.
 
 mod binary;
 mod card;
@@ -45,13 +45,35 @@ enum Action {
     Search,
 }
 
+/// Which keys or headers are searched.
+#[derive(Clone, Copy, PartialEq)]
+enum Cover {
+    None,
+    /// Binary data passes unchanged.
+    Text,
+    /// `on_binary` applies to binary data.
+    All,
+}
+
+impl Cover {
+    fn new(setting: Option<bool>) -> Self {
+        setting.map_or(Cover::Text, |on| if on { Cover::All } else { Cover::None })
+    }
+
+    fn includes(self, data: &[u8]) -> bool {
+        self == Cover::All || !is_binary(data)
+    }
+}
+
 struct Pii {
     fields: Option<Scope>,
     on_found: Action,
     on_binary: Action,
-    /// Set if keys are searched. They are hashed, because compaction would merge all keys that had the same mask.
+    keys: Cover,
+    /// Keys are hashed, because compaction would merge all keys that had the same mask. Without a secret, a hash could be
+    /// reversed by guessing, so the record is rejected.
     key_hash: Option<Hmac<Sha256>>,
-    headers: bool,
+    headers: Cover,
     masker: Masker,
 }
 
@@ -68,26 +90,26 @@ impl Transform for Pii {
         let on_binary = s.choice("on_binary", &[reject, drop, ("search", Action::Search), mask])?;
         let replacement = s.string("replacement")?;
         let trust_labels = s.bool("trust_labels")?.unwrap_or(fields.is_empty());
-        let (keys, headers) = (s.bool("keys")?.unwrap_or(false), s.bool("headers")?.unwrap_or(false));
-        let secret = s.string("secret")?.unwrap_or_default();
+        let (keys, headers) = (Cover::new(s.bool("keys")?), Cover::new(s.bool("headers")?));
+        let secret = s.string("secret")?;
         s.finish()?;
-        if keys && on_found == Action::Mask && secret.len() < MIN_SECRET_BYTES {
-            return Err(format!(r#""keys" needs a "secret" of at least {MIN_SECRET_BYTES} bytes to hash keys with"#));
+        if secret.as_ref().is_some_and(|secret| secret.len() < MIN_SECRET_BYTES) {
+            return Err(format!(r#""secret" is too short; give it at least {MIN_SECRET_BYTES} bytes"#));
         }
-        let key_hash = keys.then(|| Hmac::new_from_slice(secret.as_bytes())).transpose().map_err(|e| e.to_string())?;
+        let key_hash = secret.map(|s| Hmac::new_from_slice(s.as_bytes())).transpose().map_err(|e| e.to_string())?;
         let fields =
             (!fields.is_empty()).then(|| Scope { fields: Fields::new(&fields), counters: MatchCounters::new(&fields) });
         let masker = Masker::new(Detector::new(&kinds, trust_labels), replacement);
-        Ok(Pii { fields, on_found, on_binary, key_hash, headers, masker })
+        Ok(Pii { fields, on_found, on_binary, keys, key_hash, headers, masker })
     }
 
     fn fields(&self) -> u32 {
-        let key = if self.key_hash.is_some() { wasmill::KEY } else { 0 };
-        wasmill::VALUE | key | if self.headers { wasmill::HEADERS } else { 0 }
+        let part = |cover, bit| if cover == Cover::None { 0 } else { bit };
+        wasmill::VALUE | part(self.keys, wasmill::KEY) | part(self.headers, wasmill::HEADERS)
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
-        if self.headers || self.key_hash.is_some() {
+        if self.needs_more_than_value(r) {
             let (Ok(()) | Err(Refused)) = self.whole_record(r, out);
         } else {
             match self.value(r, out) {
@@ -112,6 +134,12 @@ fn kinds(s: &mut Settings) -> Result<Vec<Kind>, String> {
 }
 
 impl Pii {
+    /// A quick scan rules out most keys.
+    #[inline(always)]
+    fn needs_more_than_value(&self, r: &Record) -> bool {
+        r.headers().next().is_some() || r.key().is_some_and(|key| self.keys == Cover::All || self.masker.may_match(key))
+    }
+
     /// Returns the masked value, or `None` if it is unchanged.
     #[inline(always)]
     fn value(&mut self, r: &Record, out: &mut Output) -> Result<Option<&[u8]>, Refused> {
@@ -128,31 +156,54 @@ impl Pii {
 
     /// Returns the hashed key, or `None` if it is unchanged.
     fn key(&mut self, r: &Record, out: &mut Output) -> Result<Option<Vec<u8>>, Refused> {
-        let (Some(hash), Some(key)) = (&self.key_hash, r.key()) else { return Ok(None) };
-        self.screen(key, "the key", out)?;
-        let Some(finding) = self.masker.mask(key, None) else { return Ok(None) };
+        let Some(key) = r.key().filter(|_| self.keys != Cover::None) else { return Ok(None) };
+        if self.keys == Cover::All {
+            self.screen(key, "the key", out)?;
+        }
+        let Some(finding) = self.masker.mask(key, None).filter(|_| self.keys.includes(key)) else { return Ok(None) };
         self.admit(finding, "the key", out)?;
+        let Some(hash) = &self.key_hash else {
+            let remedy = r#"give pii a "secret" to hash such keys, or set "keys": false to keep them readable"#;
+            out.reject(CODE_FOUND, &format!("the key has {}; {remedy}", finding.kind.described()));
+            return Err(Refused);
+        };
         let digest = hash.clone().chain_update(key).finalize().into_bytes();
         Ok(Some(digest.iter().flat_map(|b| [b >> 4, b & 15]).map(|d| b"0123456789abcdef"[usize::from(d)]).collect()))
+    }
+
+    /// Returns the masked name or value of a header, or `None` if it is unchanged.
+    #[inline(never)]
+    fn header(&mut self, r: &Record, label: &[u8], data: &[u8], out: &mut Output) -> Result<Option<Vec<u8>>, Refused> {
+        if self.headers == Cover::All && data.len() > MAX_SCALAR_HEADER && is_framed(data) {
+            out.reject(CODE_BINARY, "a header is binary, in Confluent's wire format, and cannot be inspected");
+            return Err(Refused);
+        }
+        let Some(finding) = self.masker.mask_labelled(label, data).filter(|_| self.headers.includes(data)) else {
+            return Ok(None);
+        };
+        // A tombstone is masked in any case, because its row may have passed with other headers.
+        if r.value().is_some() {
+            self.admit(finding, "a header", out)?;
+        }
+        Ok(Some(self.masker.output().to_vec()))
     }
 
     #[inline(never)]
     fn whole_record(&mut self, r: &Record, out: &mut Output) -> Result<(), Refused> {
         let key = self.key(r, out)?;
-        let mut headers: Vec<_> = r.headers().filter(|_| self.headers).collect();
         let mut masked = Vec::new();
-        for (index, (_, value)) in headers.iter().enumerate() {
-            let value = value.unwrap_or_default();
-            if value.len() > MAX_SCALAR_HEADER && is_framed(value) {
-                out.reject(CODE_BINARY, "a header is binary, in Confluent's wire format, and cannot be inspected");
-                return Err(Refused);
-            }
-            if let Some(finding) = self.masker.mask(value, None) {
-                self.admit(finding, "a header", out)?;
-                masked.push((index, self.masker.output().to_vec()));
+        let searched = self.headers != Cover::None;
+        for (index, (name, value)) in r.headers().filter(|_| searched).enumerate() {
+            match (self.header(r, b"", name, out)?, self.header(r, name, value.unwrap_or_default(), out)?) {
+                (None, None) => (),
+                (name, value) => masked.push((index, name, value)),
             }
         }
-        masked.iter().for_each(|(index, value)| headers[*index].1 = Some(value));
+        let mut headers: Vec<_> = if masked.is_empty() { Vec::new() } else { r.headers().collect() };
+        for (index, name, value) in &masked {
+            let old = headers[*index];
+            headers[*index] = (name.as_deref().unwrap_or(old.0), value.as_deref().or(old.1));
+        }
         match (key.as_deref(), self.value(r, out)?, (!masked.is_empty()).then_some(&headers[..])) {
             (None, None, None) => out.keep(),
             (key, value, headers) => {

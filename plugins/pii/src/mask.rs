@@ -48,6 +48,8 @@ pub struct Masker {
     names: Option<Box<Names>>,
     /// The value may have Base64 strings, which need not contain a clue.
     has_encoded: bool,
+    /// The name of the header that is being searched, as the start of a JSON member. Otherwise it is empty.
+    label: Vec<u8>,
 }
 
 impl Masker {
@@ -58,13 +60,30 @@ impl Masker {
             quote(replacement.as_bytes(), &mut quoted);
             quoted[1..quoted.len() - 1].to_vec()
         });
-        let (found, plain, value, part, names, has_encoded) = Default::default();
-        Masker { detector, replacements, escaped, found, plain, value, part, names, has_encoded }
+        let (found, plain, value, part, names, has_encoded, label) = Default::default();
+        Masker { detector, replacements, escaped, found, plain, value, part, names, has_encoded, label }
     }
 
     /// The masked value, after `mask` has returned a finding.
     pub fn output(&self) -> &[u8] {
         &self.value
+    }
+
+    /// False if `mask` is certain to find nothing.
+    #[inline(never)]
+    pub fn may_match(&self, value: &[u8]) -> bool {
+        encoded::may_occur(value) || self.detector.first_clue(value).is_some()
+    }
+
+    /// Searches the value of a header, whose name labels it as a key does in JSON.
+    pub fn mask_labelled(&mut self, name: &[u8], value: &[u8]) -> Option<Finding> {
+        self.may_match(value).then_some(())?;
+        quote(name, &mut self.label);
+        self.label.push(b':');
+        // As JSON, a masked number would get quotes.
+        let finding = if json::is_number(value) { self.text(value) } else { self.mask(value, None) };
+        self.label.clear();
+        finding
     }
 
     /// Searches a value. A value that is not JSON is searched as a whole even if there are fields, so it cannot leak.
@@ -116,7 +135,7 @@ impl Masker {
     #[inline(never)]
     fn text(&mut self, value: &[u8]) -> Option<Finding> {
         self.value.clear();
-        self.detector.find(value, &[], &mut self.found);
+        self.detector.find(value, &self.label, &mut self.found);
         replace(value, &self.found, &self.replacements, &mut self.value);
         if self.found.is_empty() && value[0] >= b' ' || !binary::may_be_binary(value) {
             return self.found.first().map(|f| Finding { kind: f.1, binary: false });

@@ -111,8 +111,10 @@ impl Rules {
             done = f.end;
             match action {
                 Action::Remove => done = remove(value, f.end, to),
-                Action::Mask if self.keep_last == 0 => to.append(&self.quoted),
+                Action::Mask if self.keep_last == 0 || value[f.start] == b'n' => to.append(&self.quoted),
                 Action::Mask => to.append(self.mask(&value[f.start..f.end])),
+                // A pseudonym for null would make one person of all records that have none.
+                Action::Hash if value[f.start] == b'n' => to.append(b"null"),
                 Action::Hash => to.append(self.hash(&value[f.start..f.end])),
             }
         }
