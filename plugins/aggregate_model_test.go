@@ -20,6 +20,7 @@ type purchase struct {
 	at, price   int64
 	amount      *int64
 	arrival     int64
+	offset      int
 	lateBy      int64 // the windows that end up to this long after it were closed when it arrived
 }
 
@@ -176,17 +177,14 @@ func (s extent) stats() string {
 		len(amounts), sum, slices.Min(amounts), slices.Max(amounts), strings.TrimSuffix(strings.TrimRight(avg, "0"), "."))
 }
 
-// column returns the values of a field that are not null, ordered by time and then by their text. The empty name is the
+// column returns the values of a field that are not null, ordered by time and then by offset. The empty name is the
 // whole value.
 func (s extent) column(name string) (texts []string) {
 	textOf := func(e purchase) string {
 		return map[string]string{"": e.value(), "amount": compactJSON(e.amount), "user": quoted(e.user)}[name]
 	}
 	for _, e := range slices.SortedFunc(slices.Values(s.purchases), func(a, b purchase) int {
-		if a.at != b.at {
-			return cmp.Compare(a.at, b.at)
-		}
-		return cmp.Compare(textOf(a), textOf(b))
+		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.offset, b.offset))
 	}) {
 		if text := textOf(e); text != "null" && text != `""` {
 			texts = append(texts, text)
@@ -215,7 +213,10 @@ func (c computing) top(s extent) string {
 		return cmp.Compare(b.price, a.price)
 	}
 	sorted := slices.SortedFunc(slices.Values(s.purchases), func(a, b purchase) int {
-		return cmp.Or(rank(a, b), cmp.Compare(a.at, b.at), cmp.Compare(a.value(), b.value()))
+		if c.ofAmount { // it ranks by the latest timestamp
+			return cmp.Or(rank(a, b), cmp.Compare(b.offset, a.offset))
+		}
+		return cmp.Or(rank(a, b), cmp.Compare(a.at, b.at), cmp.Compare(a.offset, b.offset))
 	})
 	var values []string
 	for _, e := range best(sorted, c.topRecords, c.ties, rank) {
@@ -305,6 +306,9 @@ func (c computing) ranked(extents []extent) []extent {
 // results returns "GROUP VALUE" for each final result, sorted.
 func (a aggregation) results(purchases []purchase) (results []string) {
 	groups, windows := map[string][]purchase{}, map[int64][]extent{}
+	for i := range purchases {
+		purchases[i].offset = i
+	}
 	for _, e := range slices.SortedFunc(slices.Values(purchases), func(a, b purchase) int { return cmp.Compare(a.at, b.at) }) {
 		groups[e.group] = append(groups[e.group], e)
 	}

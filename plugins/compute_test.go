@@ -64,6 +64,7 @@ func TestComputeSetsKeysHeadersAndTimestamps(t *testing.T) {
 		`{"timestamp":"value.none"}`:                                 "rejected 3: timestamp: the result is null, or a field is missing",
 		`{"timestamp":"value.secret"}`:                               "rejected 2: timestamp: " + notATime,
 		`{"timestamp":"value.secret","on_invalid":"drop"}`:           "dropped",
+		`{"timestamp":3600008}`:                                      `rejected 2: timestamp: the time is more than "max_ahead" after the record's timestamp`,
 		`{"timestamp":1007,"max_ahead":"1s"}`:                        "old=V @1007 a:1 b:2 a:",
 		`{"timestamp":1008,"max_ahead":"1s"}`:                        `rejected 2: timestamp: the time is more than "max_ahead" after the record's timestamp`,
 		`{"timestamp":-1}`:                                           "rejected 2: timestamp: the time is before 1970",

@@ -19,9 +19,9 @@ topics:
   - {name: strict-minutes}
 modules: [{builtin: aggregate}]
 derivations:
-  - {name: minutes, topic: clicks, output: minutes, idle_timeout_ms: 1, stages: [{module: aggregate, config: {by: key, size: 1m}}]}
-  - {name: hours, topic: minutes, output: hours, stages: [{module: aggregate, config: {by: key, size: 1h, fields: [count]}}]}
-  - {name: strict, topic: strict, output: strict-minutes, idle_timeout_ms: -1, stages: [{module: aggregate, config: {by: key, size: 1m}}]}
+  - {name: minutes, topic: clicks, output: minutes, idle_timeout_ms: 1, stages: [{module: aggregate, config: {by: key, size: 1m, grace: 0s}}]}
+  - {name: hours, topic: minutes, output: hours, stages: [{module: aggregate, config: {by: key, size: 1h, grace: 0s, fields: [count]}}]}
+  - {name: strict, topic: strict, output: strict-minutes, idle_timeout_ms: -1, stages: [{module: aggregate, config: {by: key, size: 1m, grace: 0s}}]}
 tests:
   - name: a later record closes the windows of all partitions
     input:
@@ -166,7 +166,7 @@ derivations:
       - {module: filter, config: {keep: 'value.kind != "noise"'}}
       - {module: validate, on_error: dead_letter, dead_letter_topic: dead, config: {schema: {required: [n]}}}
       - {module: route, config: {routes: [{when: 'value.kind == "vip"', to: vip}]}}
-      - {module: aggregate, config: {by: key, size: 1m, fields: [n], late: drop}}
+      - {module: aggregate, config: {by: key, size: 1m, grace: 0s, fields: [n], late: drop}}
 tests:
   - name: stages
     input:
@@ -215,7 +215,7 @@ derivations:
     output: alerts
     stages:
       - {module: filter, config: {keep: 'value.n > 0'}}
-      - {module: aggregate, config: {by: value.user, size: 10m}}
+      - {module: aggregate, config: {by: value.user, size: 10m, grace: 0s}}
       - {module: filter, config: {keep: 'value.count == 3'}}
   - {name: sums, topic: logins, output: sums, stages: [{module: aggregate, config: {by: value.user, fields: [n]}}]}
 tests:

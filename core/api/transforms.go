@@ -235,6 +235,9 @@ const (
 // IdleTimeoutOff is the IdleTimeoutMS of a derivation whose stream time advances only with records.
 const IdleTimeoutOff = -1
 
+// IdleTimeoutAuto is the default IdleTimeoutMS: 30 seconds, but on a quiet input only if the broker has set its timestamps.
+const IdleTimeoutAuto = -2
+
 // DerivationSpec is the body of PUT /v1/derivations/{derivation}.
 type DerivationSpec struct {
 	Topic string `json:"topic" schema:"optional"` // The source topic. With inputs, it is absent or the first of them.
@@ -245,9 +248,10 @@ type DerivationSpec struct {
 	// from its start.
 	StartFrom string  `json:"start_from,omitempty"`
 	Stages    []Stage `json:"stages" schema:"nullable"` // The stages in order.
-	// How long the source may be quiet before stream time advances without records; -1 disables it. If absent or 0, an
-	// existing derivation keeps its value and a new one gets 30000.
-	IdleTimeoutMS int64 `json:"idle_timeout_ms,omitempty" schema:"min=-1 max=31536000000"`
+	// How long the source may be quiet before stream time advances without records. -1 disables it. -2 is 30000, but
+	// applies to a whole input only if the broker has set its timestamps. If absent or 0, an existing derivation keeps its
+	// value and a new one gets -2.
+	IdleTimeoutMS int64 `json:"idle_timeout_ms,omitempty" schema:"min=-2 max=31536000000"`
 }
 
 // DerivationChange is the body of PATCH /v1/derivations/{derivation}. Omitted fields are unchanged.

@@ -78,6 +78,7 @@ func (a *assembly) compose() {
 	}
 	a.composeReconciler(to, shares)
 	a.writer = produce.NewWriter(&produce.Writer{
+		ManualTime:   a.opts.ManualTime,
 		Destinations: to, Fresh: a.fresh, Loader: a.loader, Observer: o.Observer, Lanes: a.lanes, Changes: a.changes,
 		Bodies: o.Admission.Bodies, Unpack: shares.Unpack, Guests: shares,
 	})

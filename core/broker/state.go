@@ -39,9 +39,9 @@ func (s *State) Read(ctx context.Context, name string, q api.StateQuery) (*api.D
 
 // AdvanceTime advances the stream time of all derivations, and returns when they have processed the results. It needs
 // Options.ManualTime.
-func (s *State) AdvanceTime(ctx context.Context, by time.Duration) error {
+func (s *State) AdvanceTime(ctx context.Context, by time.Duration, idle bool) error {
 	if err := s.guard.Allow(ctx, auth.ClusterAction, auth.TheCluster); err != nil {
 		return err
 	}
-	return s.reader.Manager.AdvanceTime(ctx, by)
+	return s.reader.Manager.AdvanceTime(ctx, by, idle)
 }

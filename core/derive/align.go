@@ -80,7 +80,7 @@ func (a *alignment) admits(ctx context.Context, t *task, until time.Time) (open 
 			break
 		}
 		if holder != "" && time.Since(a.since) > reportAfter {
-			cause = fmt.Sprintf("waiting for %s, which is far behind in event time; if it has no more records, the idle timeout ends the wait", holder)
+			cause = fmt.Sprintf("waiting for %s, which is far behind in event time; a later record there or an idle timeout ends the wait", holder)
 		}
 		if time.Now().After(until) || !delays.Wait(ctx.Done()) {
 			return false, cause
@@ -88,7 +88,7 @@ func (a *alignment) admits(ctx context.Context, t *task, until time.Time) (open 
 	}
 	a.read, a.since = 0, time.Time{}
 	a.goal = reached
-	if a.goal > time.Now().UnixMilli() { // the others would never get there
+	if a.goal > t.present() { // the others would never get there
 		a.goal = streamtime.Unknown
 	}
 	a.first = cmp.Or(a.first, max(a.goal, 0))
@@ -100,7 +100,7 @@ func (a *alignment) admits(ctx context.Context, t *task, until time.Time) (open 
 func (a *alignment) least(t *task) int64 {
 	by, timeout := t.pipeline.Partitioning(), idleTimeout(t.meta)
 	if timeout == streamtime.Forever {
-		timeout = legacyIdleTimeout
+		timeout = defaultIdleTimeout
 	}
 	if lead := by.JoinSpan + timeout.Milliseconds(); t.pipeline.TimeTraits().Joins && !t.ManualTime && a.goal > a.first+lead {
 		return a.goal - lead

@@ -130,13 +130,40 @@ func (t *task) withLane(position partition.Position) []partition.Position {
 
 // observe adds the source records from index first up to end, and their outputs, to the stretch's lane.
 func (s *stretch) observe(result *pipeline.Result, first, end int) {
-	times := streamtime.NewTimes(s.reaches.Lane, s.through.TimeTraits())
+	times := streamtime.NewTimes(s.reaches.Lane, s.through.TimeTraits(), s.present())
 	times.Observe(s.source, result, first, end, s.ticks())
+	if before := s.reaches.Clock; before != streamtime.ProducerClock && first < end && !s.ticks() {
+		times.Clock = max(before, s.clockOf(times.Lane))
+	}
 	timeless := times.Timeless() && s.table == nil // such records would hold the watermark for ever
 	if first < end && !s.ticks() && !timeless {
 		s.reaches.lastRecord = time.Now()
 	}
 	s.reaches.Lane = times.Lane
+}
+
+// clockOf returns the Clock of the batch at hand. observed is the lane with its records.
+func (s *stretch) clockOf(observed streamtime.Lane) streamtime.Clock {
+	retimed := s.through.TimeTraits().SetsTimestamps || s.state == nil && observed.Shifted || s.state != nil && s.state.Retimed
+	switch {
+	case retimed || s.Loader.Image().AgreedVersion() < metadata.DefaultsVersion:
+		return streamtime.ProducerClock
+	case s.appendTime:
+		return streamtime.BrokerClock
+	case observed.Clock == streamtime.ProducerClock && s.isFed(): // the results of windows lack record.BrokerTime
+		return streamtime.NoClock
+	}
+	return observed.Clock
+}
+
+// isFed reports whether the writers of the source report its event time.
+func (s *stretch) isFed() bool {
+	if !s.fed {
+		in, _ := s.writers()
+		source := s.Loader.Image().Topic(s.meta.Topic)
+		s.fed = in.Fed || source != nil && source.Fed
+	}
+	return s.fed
 }
 
 // publish makes the lane and the stream time as of the task's position available to report.
@@ -153,7 +180,7 @@ func (t *task) publish() {
 		}
 	}
 	// Like Lane.Source, the report ignores a time in the future. A replaced version may still write earlier records.
-	if at := t.pipeline.OutputBound(t.table); 0 < at && at <= time.Now().UnixMilli() && t.plan.Version == t.meta.Version {
+	if at := t.pipeline.OutputBound(t.table); 0 < at && at <= t.present() && t.plan.Version == t.meta.Version {
 		if r.Timer.Pending || at > r.Lane.Output { // after a change of grace, a result can precede older ones
 			r.Lane.Output = at
 		}
@@ -172,7 +199,7 @@ func (t *task) report() (streamtime.Report, bool) {
 		return r, false
 	}
 	r.Quiet, r.Stalled = t.bulletin.quiet(t.Options, t.meta.Topic, t.number) // first, so that the inflow has what a link had copied by then
-	r.Inflow = t.inflow()
+	r.Inflow, r.Lane = t.inflow(), r.Lane.At(t.present())
 	switch {
 	case t.meta.Paused:
 		r.Stalled = "paused"

@@ -160,7 +160,7 @@ func (l *lookahead) bound(t *task) int64 {
 	if l.retimed && t.lane.Output != streamtime.Unknown { // a record that fails now can pass once its stage is corrected
 		at = min(at, t.lane.Output)
 	}
-	if 0 < at && at <= time.Now().UnixMilli() {
+	if 0 < at && at <= t.present() {
 		return at
 	}
 	return 0

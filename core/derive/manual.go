@@ -10,6 +10,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/state"
 )
 
@@ -25,11 +26,12 @@ const (
 //
 // The partitions of a derivation first reach the stream time of the most advanced one, and then advance by the given
 // duration. As with the wall clock, that requires pending timers, an idle timeout and idle upstream derivations.
-func (m *Manager) AdvanceTime(ctx context.Context, by time.Duration) error {
+// Without idle, only watermarks advance, as they do between the records of a running flow.
+func (m *Manager) AdvanceTime(ctx context.Context, by time.Duration, idle bool) error {
 	if !m.options.ManualTime {
 		return errcode.New(errcode.InvalidRequest, "stream time follows the clock on this broker; only 'wasmill test' can advance it")
 	}
-	a := &timeAdvance{manager: m, byMS: by.Milliseconds(), budgets: map[*task]*timeBudget{}}
+	a := &timeAdvance{manager: m, byMS: by.Milliseconds(), idle: idle, budgets: map[*task]*timeBudget{}}
 	// The order of the derivations does not matter: one is not idle until the upstream timers have fired.
 	for a.moved = true; a.moved; {
 		a.moved = false
@@ -58,6 +60,7 @@ func (m *Manager) activeTasks() (all [][]*task) {
 type timeAdvance struct {
 	manager *Manager
 	byMS    int64
+	idle    bool
 	budgets map[*task]*timeBudget // once the task's derivation is idle
 	moved   bool                  // a tick was appended in this round
 }
@@ -68,14 +71,14 @@ type timeBudget struct{ left, leastStep int64 }
 // step appends at most two ticks to each source partition of one derivation.
 func (a *timeAdvance) step(ctx context.Context, tasks []*task) error {
 	meta, timeout := tasks[0].meta, streamtime.Forever
-	if meta.IdleTimeoutMS >= 0 {
+	if a.idle && meta.IdleTimeoutMS != metadata.IdleTimeoutOff {
 		timeout = time.Nanosecond
 	}
 	tracker := streamtime.NewTracker(graph{Manager: a.manager}, meta.ID, timeout) // a new one has no old reports
-	idle, times := meta.IdleTimeoutMS > 0, map[*task]int64{}
+	idle, times := a.idle && a.manager.options.followsClock(meta, streamtime.NoClock), map[*task]int64{}
 	err := a.each(ctx, tasks, func(ctx context.Context, t *task, stages []*state.Stage) error {
 		tick, err := a.tick(ctx, t, tracker, 0)
-		idle, times[t] = idle && tick.Idle, stages[0].Target(tick.Tick)
+		idle, times[t] = idle && t.ticker.idle, stages[0].Target(tick.Tick)
 		return err
 	})
 	if err != nil || !idle || len(times) == 0 {

@@ -41,6 +41,9 @@ type stretch struct {
 	answers answers.Recorder // of lookup tables
 	keys    keyHistory       // of the partition, including the records that it has run
 
+	appendTime bool // the batch at hand has LogAppendTime
+	fed        bool // see isFed
+
 	loss        loss
 	substitutes bool // through is a later version than the plan's; see rederive
 
@@ -135,6 +138,7 @@ func (s *stretch) complete(ctx context.Context, f partition.Fetched) (next int64
 	s.topics.SortRoutesFirst(outputs, s.output.Name)
 	outputs = s.withMark(ctx, slices.DeleteFunc(outputs, func(o transform.Output) bool { return o.Deleted }), next)
 	plan := s.topics.Plan() // it may have got new topics
+	plan.Held = plan.Held || s.reachesFuture()
 	if s.state != nil && plan.Encode() != t.planned {
 		// The plan is saved with the position before the stretch, and so is the state. The stretch is then repeated.
 		endState(false)
@@ -261,6 +265,9 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 		return 0, strayError{*found}
 	}
 	s.outputs.SetCodec(x.Codec())
+	if s.appendTime = batch.IsLogAppendTime(); s.state != nil {
+		s.state.Lane = s.sourceLane()
+	}
 	ctx = transform.WithInput(ctx, s.input())
 	in := transform.Input{Topic: sourceOf(s.meta, s.input()), Partition: s.number, Place: abi.PlaceDerivation, Leave: s.leave}
 	if s.through.Partitioning().Rekeys && s.Loader.Image().AgreedVersion() >= metadata.FlowVersion {

@@ -41,6 +41,7 @@ type ticker struct {
 	applied    time.Time // up to when ticks have applied the idle time
 	wake       time.Time // when the next check is due; zero if only a record can change its result
 	waitingFor string
+	idle       bool  // at the last check
 	manualMS   int64 // with Options.ManualTime, the idle time of the next tick
 }
 
@@ -75,6 +76,16 @@ func (t *task) mustHold() bool {
 	return in.Fed
 }
 
+// reachesFuture reports whether a record has moved stream time ahead of the clock, which would make punctual records late. The
+// stretch is then repeated under a held plan: ticks can depend on the clock, because they are stored.
+func (s *stretch) reachesFuture() bool {
+	image := s.Loader.Image()
+	if s.state == nil || s.finishing() || s.unknown != nil || !s.through.Partitioning().UsesTime || !hasWatermarks(image) || isLinked(image, s.meta.Topic) {
+		return false
+	}
+	return slices.ContainsFunc(s.stages(), func(stage *state.Stage) bool { return stage.Time() > s.table.Present })
+}
+
 // alarm fires when tick must be called again although no record has arrived.
 func (t *task) alarm() <-chan time.Time {
 	if t.ticker.wake.IsZero() {
@@ -87,7 +98,7 @@ func (t *task) alarm() <-chan time.Time {
 func (t *task) tick(ctx context.Context) error {
 	k, stages := &t.ticker, t.stages()
 	k.wake = time.Time{}
-	onlyRecords := !t.plan.Held && t.meta.IdleTimeoutMS <= 0 // advance stream time
+	onlyRecords := !t.plan.Held && !t.followsClock(t.meta, t.lane.Clock) // advance stream time
 	overdue := slices.ContainsFunc(stages, isOverdue)
 	if len(stages) == 0 || !hasWatermarks(t.Loader.Image()) || onlyRecords && !overdue {
 		k.waitingFor = "a later record"
@@ -150,30 +161,41 @@ func (t *task) nextTick(ctx context.Context) streamtime.Tick {
 	in, declared := t.writers()
 	w, asOf := k.tracker.Watermark(ctx, in, declared...)
 	accepting, delayed := t.undelayed(t.Loader.Image().Topic(t.meta.Topic), t.number, streamtime.Forever)
-	if t.meta.IdleTimeoutMS >= 0 {
+	if t.meta.IdleTimeoutMS != metadata.IdleTimeoutOff {
 		w.Quiet = min(w.Quiet, accepting)
 	}
+	first, present := t.stages()[0], t.present()
+	if t.plan.Held && !in.Fed {
+		w.Time, w.Holder = first.Reached(present), ""
+	} else if first.Ahead(present) && (first.Shifted() || w.Time > present) {
+		w.Time = min(w.Time, first.Reached(present))
+	}
+	follows := t.followsClock(t.meta, max(w.Clock, t.lane.Clock))
 	tick := newTick(t.meta, in.End)
 	tick.Watermark, tick.Stalled = w.Time, w.Stalled
-	tick.Idle = k.tracker.Idle(w) && t.next.Load() >= in.End && !asOf.Before(t.lane.lastRecord)
+	tick.Idle = k.tracker.Idle(w) && t.next.Load() >= in.End && !asOf.Before(t.lane.lastRecord) &&
+		(follows || t.meta.IdleTimeoutMS != metadata.IdleTimeoutAuto)
 	idleFor := min(w.Quiet, time.Since(t.lane.lastRecord)) - idleTimeout(t.meta)
 	switch {
-	case tick.Idle && t.meta.IdleTimeoutMS > 0 && t.ManualTime:
+	case tick.Idle && follows && t.ManualTime:
 		tick.Elapsed, k.waitingFor = k.manualMS, "time to be advanced"
-	case tick.Idle && t.meta.IdleTimeoutMS > 0 && idleFor > 0:
+	case tick.Idle && follows && idleFor > 0:
 		tick.Elapsed = min(idleFor, time.Since(k.applied)).Milliseconds()
 		k.waitingFor = "the wall clock, because the source is idle"
 	case delayed != "" && !w.Stalled:
 		k.waitingFor = "writes that the broker delays"
 	case t.plan.Held && !k.tracker.Idle(w) && w.Holder != "":
 		k.waitingFor = w.Holder
-	case t.meta.IdleTimeoutMS > 0:
+	case follows:
 		k.waitingFor = "a later record, or the idle timeout"
 	default:
 		k.waitingFor = "a later record"
 	}
-	if timer := w.Timer; timer.Pending && tick.Idle && t.stages()[0].Target(tick.Tick) > timer.At {
+	if timer := w.Timer; timer.Pending && tick.Idle && first.Target(tick.Tick) > timer.At {
 		tick.Tick, k.waitingFor = state.Tick{Watermark: timer.At, Stalled: w.Stalled}, timer.Holder
+	}
+	if k.idle = tick.Idle; first.Ahead(present) { // the flag would advance stream time to that timestamp
+		tick.Idle = false
 	}
 	return tick
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
-// legacyIdleTimeout is when an upstream partition becomes idle for a derivation that predates the setting.
-const legacyIdleTimeout = 30 * time.Second
+// defaultIdleTimeout is that of metadata.IdleTimeoutAuto, and of a derivation that predates the setting.
+const defaultIdleTimeout = 30 * time.Second
 
 // FlowOptions are the parts of a broker that know about other resources of a flow.
 type FlowOptions struct {
@@ -56,17 +56,32 @@ type graph struct {
 }
 
 func (m *Manager) newTracker(d *metadata.Derivation) *streamtime.Tracker {
-	return streamtime.NewTracker(graph{Manager: m}, d.ID, idleTimeout(d))
+	tracker := streamtime.NewTracker(graph{Manager: m}, d.ID, idleTimeout(d))
+	tracker.AwaitsProducers = d.IdleTimeoutMS == metadata.IdleTimeoutAuto
+	return tracker
 }
 
 func idleTimeout(d *metadata.Derivation) time.Duration {
-	switch {
-	case d.IdleTimeoutMS < 0:
+	switch d.IdleTimeoutMS {
+	case metadata.IdleTimeoutOff:
 		return streamtime.Forever
-	case d.IdleTimeoutMS == 0:
-		return legacyIdleTimeout
+	case metadata.IdleTimeoutAuto, 0:
+		return defaultIdleTimeout
 	}
 	return time.Duration(d.IdleTimeoutMS) * time.Millisecond
+}
+
+// followsClock reports whether the stream time of d advances while its source is idle. clock is that of the source.
+func (o *Options) followsClock(d *metadata.Derivation, clock streamtime.Clock) bool {
+	return d.IdleTimeoutMS > 0 || d.IdleTimeoutMS == metadata.IdleTimeoutAuto && (clock == streamtime.BrokerClock || o.ManualTime)
+}
+
+// present is streamtime.Present, or its substitute in a test.
+func (o *Options) present() int64 {
+	if o.ManualTime {
+		return streamtime.TestNow.UnixMilli()
+	}
+	return streamtime.Present()
 }
 
 func (g graph) Upstream(id uint64) (streamtime.Upstream, bool) {
@@ -87,8 +102,8 @@ func (g graph) Upstream(id uint64) (streamtime.Upstream, bool) {
 	}
 	of := streamtime.Upstream{
 		ID: id, Name: d.Name, Topic: d.Topic, Partitions: image.Topic(d.Topic).Partitions,
-		Feeders: g.feeders(image, d), Advances: d.IdleTimeoutMS > 0 && !isLinked(image, d.Topic),
-		OneOfMany: len(d.Inputs) > 0 && !d.IsTail(),
+		Feeders: g.feeders(image, d), Advances: g.options.followsClock(d, streamtime.BrokerClock) && !isLinked(image, d.Topic),
+		Auto: !g.options.followsClock(d, streamtime.ProducerClock), OneOfMany: len(d.Inputs) > 0 && !d.IsTail(),
 	}
 	if s := d.Declared().Shuffle; s != nil && !d.IsTail() {
 		of.Tail = s.ID

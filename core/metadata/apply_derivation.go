@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -38,14 +39,26 @@ func ParseStart(text string) (Start, error) {
 		"start_from must be earliest, latest, an offset or a time such as 2006-01-02T15:04:05Z, not %q", clip(text))
 }
 
+// The values of Derivation.IdleTimeoutMS that are no durations. IdleTimeoutAuto needs DefaultsVersion.
+const (
+	IdleTimeoutOff  = -1
+	IdleTimeoutAuto = -2
+)
+
 const maxIdleTimeoutMS = 365 * 24 * 60 * 60 * 1000
+
+// hasTimeDefaults reports whether the command sets IdleTimeoutAuto or a Stage.DefaultGrace.
+func (c PutDerivation) hasTimeDefaults() bool {
+	return c.IdleTimeoutMS == IdleTimeoutAuto || c.DefaultIdleTimeoutMS == IdleTimeoutAuto ||
+		slices.ContainsFunc(c.Stages, func(s Stage) bool { return s.DefaultGrace != "" })
+}
 
 // idleTimeout returns the idle timeout of the version that replaces old, which is nil for a new derivation.
 func (c PutDerivation) idleTimeout(source *Topic, old *Derivation) (int64, error) {
 	switch ms := c.IdleTimeoutMS; {
-	case ms < -1 || ms > maxIdleTimeoutMS:
+	case ms < IdleTimeoutAuto || ms > maxIdleTimeoutMS:
 		return 0, errcode.New(errcode.InvalidRequest,
-			"idle_timeout_ms must be from 1 to %d (365 days), or -1 to disable the timeout, not %d", int64(maxIdleTimeoutMS), ms)
+			"idle_timeout_ms must be from 1 to %d (365 days), -1 for off or -2 for auto, not %d", int64(maxIdleTimeoutMS), ms)
 	case ms > 0 && source.Link != nil && len(c.Inputs) == 0 && (old == nil || ms != old.IdleTimeoutMS):
 		return 0, errcode.New(errcode.InvalidRequest,
 			"topic %s is linked, and an idle timeout needs to write to the source; omit it, or derive into a local topic first", source.Name)

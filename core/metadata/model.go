@@ -120,6 +120,8 @@ type Stage struct {
 	SchemaID int `json:"schema_id,omitempty"`
 	// Tables are the compacted topics that the module may read by key.
 	Tables []string `json:"tables,omitempty"`
+	// DefaultGrace is the "grace" of an aggregate or join whose Config has none. It needs DefaultsVersion.
+	DefaultGrace string `json:"default_grace,omitempty"`
 	// ID identifies a stage across the versions of a derivation. PutDerivation assigns one to each stateful stage.
 	ID string `json:"id,omitempty"`
 	// StateName is the name under which a stateful stage stores its state. PutDerivation assigns it and never reuses it
@@ -213,7 +215,7 @@ type Derivation struct {
 	// FirstID is the id that it had before its first replay under WatermarkVersion; 0 if there was none.
 	FirstID uint64 `json:"first_id,omitempty"`
 	// IdleTimeoutMS is how long the source may be quiet before stream time advances without records. 0 means that the
-	// derivation predates the setting, and -1 disables the timeout. It needs WatermarkVersion.
+	// derivation predates the setting, and see IdleTimeoutOff for negative values. It needs WatermarkVersion.
 	IdleTimeoutMS int64 `json:"idle_timeout_ms,omitempty"`
 	// Removed lists the stateful stages that were removed since the last replay, oldest first. It needs WatermarkVersion.
 	Removed []RemovedStage `json:"removed,omitempty"`

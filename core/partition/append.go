@@ -157,6 +157,7 @@ type appender struct {
 	mu        sync.Mutex
 	open      *proposal // shared proposal that still takes requests
 	producers producers
+	stamps    stampOrder
 }
 
 // Append writes the batches as one unit and returns when they are committed: on disk, unless the
@@ -268,6 +269,9 @@ func (w *appender) submit(pending *pendingAppend, a Append) (*proposal, Appended
 		return nil, known.Appended, err
 	} else if known.Plan != pending.plan && pending.seq.id >= 0 {
 		return nil, Appended{}, ErrOtherPlan
+	}
+	if a.copyAt == nil && len(a.Positions) == 0 { // copied and derived records keep their timestamps
+		w.stamps.order(a.Data)
 	}
 	w.placeLocked(leadership, pending, a.Data, small)
 	if a.IsMarker() {

@@ -37,6 +37,7 @@ const (
 	CallDescribeTiers                 // Describe, answered with DescribedTiers; agreed version 13
 	CallMeasureTiers                  // Measure, answered with MeasuredTiers; agreed version 13
 	CallReportTimers                  // Report, answered with ReportedTimers; agreed version 15
+	CallReportClocks                  // Report, answered with ReportedClocks; agreed version 21
 )
 
 // version is that of all messages.

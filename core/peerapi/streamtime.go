@@ -43,3 +43,15 @@ func (m *ReportedTimers) code(c *coder) {
 		c.int64(&m.Partitions[i].Timer.At)
 	}
 }
+
+// ReportedClocks is ReportedTimers with the clock of each partition.
+type ReportedClocks struct{ ReportedTimers }
+
+func (m *ReportedClocks) code(c *coder) {
+	m.ReportedTimers.code(c)
+	for i := range m.Partitions {
+		clock := int32(m.Partitions[i].Lane.Clock)
+		integer(c, &clock)
+		m.Partitions[i].Lane.Clock = streamtime.Clock(clock)
+	}
+}

@@ -4,7 +4,7 @@ package record
 // Decoder's records alias the batch or the decoder until its next call.
 type Record struct {
 	OffsetDelta int32  // offset relative to the batch's base offset
-	Attributes  int8   // no bit has a meaning yet; kept as sent
+	Attributes  int8   // kept as sent; see BrokerTime
 	Timestamp   int64  // ms since 1970
 	Key         []byte // nil is null, which differs from empty
 	Value       []byte // nil is null

@@ -23,6 +23,8 @@ type Reader struct {
 	Partition  int32 // of records that name none
 	Now        int64 // ms since 1970, for records that bring no time
 	Line       int   // number of the body's first line, for the place of a fault; 0 is 1
+	// Timed is set when a record has brought a time.
+	Timed bool
 
 	scan    scanner
 	count   int
@@ -308,6 +310,7 @@ func (r *Reader) timestamp() (int64, error) {
 	if r.scan.null() {
 		return r.Now, nil
 	}
+	r.Timed = true
 	at := r.scan.pos
 	if r.scan.peek() == '"' {
 		text, err := r.scan.text()

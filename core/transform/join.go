@@ -30,7 +30,7 @@ func (all steps) joinAt() int {
 func (all steps) joinSpan() int64 {
 	var c struct{ Within, Before, After, Grace string }
 	if at := all.joinAt(); at >= 0 {
-		_ = json.Unmarshal(all[at].Stage.Config, &c) // the plugin refuses a wrong configuration
+		_ = json.Unmarshal(all[at].withDefaultGrace(all[at].Stage.Config), &c) // the plugin refuses a wrong configuration
 	}
 	return 2*milliseconds(c.Within) + milliseconds(c.Before) + milliseconds(c.After) + milliseconds(c.Grace)
 }

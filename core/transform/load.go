@@ -117,6 +117,11 @@ func (l *Loader) Try(ctx context.Context, spec Spec) (*Pipeline, error) {
 	if err := l.PinSchemas(ctx, spec); err != nil {
 		return nil, err
 	}
+	if spec.Place == abi.PlaceDerivation { // a dry run must find the same records late
+		if err := l.FillTimeDefaults(ctx, spec.Topic, spec.Stages, ""); err != nil {
+			return nil, err
+		}
+	}
 	resolved, err := image.ResolveStages(spec.Place, spec.Topic, spec.Stages)
 	if err != nil {
 		return nil, err
@@ -297,6 +302,7 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 func (l *Loader) configureStages(ctx context.Context, spec Spec, all steps, stages []pipeline.StageSpec) error {
 	described := shuffleStages(all)
 	for i := range stages {
+		stages[i].Config = all[i].withDefaultGrace(stages[i].Config)
 		switch all[i].plugin {
 		case joinPlugin:
 			if err := configureJoin(spec, &stages[i]); err != nil {

@@ -90,7 +90,7 @@ func (w *Rewriter) Rewrite(ctx context.Context, unit Unit) (Rewritten, error) {
 	defer PutTransformer(x)
 	r := rewriting{Unit: unit, source: x, outputs: NewOutputs(unit.Topics, unit.routeOptions)}
 	r.done.memory, r.done.countedBy = rewrittenPool.Get().(*[]byte), unit.Pipeline
-	r.done.Data, r.done.Times = (*r.done.memory)[:0], streamtime.NewTimes(streamtime.NewLane(), unit.Pipeline.TimeTraits())
+	r.done.Data, r.done.Times = (*r.done.memory)[:0], streamtime.NewTimes(streamtime.NewLane(), unit.Pipeline.TimeTraits(), streamtime.Present())
 	for i := range unit.Batches {
 		if err := w.rewrite(ctx, x, &r, &unit.Batches[i]); err != nil {
 			r.done.Release()

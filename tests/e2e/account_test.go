@@ -49,7 +49,7 @@ func (k *counter) amounts(second int64, amounts ...string) {
 	must(k.c.ProduceRecords(deadline(k.t), "visits", records))(k.t)
 }
 
-var sumStage = client.Stage{Module: "aggregate", Config: json.RawMessage(`{"size":"1m","fields":["amount"]}`)}
+var sumStage = client.Stage{Module: "aggregate", Config: json.RawMessage(`{"size":"1m","grace":"0s","fields":["amount"]}`)}
 
 func TestAccountOfAStatefulDerivation(t *testing.T) {
 	t.Parallel()

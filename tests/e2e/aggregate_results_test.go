@@ -51,7 +51,7 @@ const firstWindow = `{"start":0,"end":10,"count":1}`
 
 func TestRefusedResultOfAWindowPauses(t *testing.T) {
 	t.Parallel()
-	window := stageOf("aggregate", `{"size":"10ms"}`)
+	window := stageOf("aggregate", `{"size":"10ms","grace":"0s"}`)
 	for name, stages := range map[string][]client.Stage{
 		"in aggregate":     {window},
 		"in a later stage": {window, stageOf("filter", `{"keep":"value.count > 0"}`)},
@@ -77,9 +77,9 @@ func TestPolicyPassesOnlyTheRefusedResult(t *testing.T) {
 		name, config, policy, account string
 		ranked                        bool
 	}{
-		{"dead letter", `{"size":"10ms"}`, client.OnErrorDeadLetter, "absorbed=5", false},
-		{"dead letter of a ranking", `{"size":"10ms","top_groups":3}`, client.OnErrorDeadLetter, "absorbed=5", true},
-		{"skip", `{"size":"10ms"}`, client.OnErrorSkip, "absorbed=5 discarded=1", false},
+		{"dead letter", `{"size":"10ms","grace":"0s"}`, client.OnErrorDeadLetter, "absorbed=5", false},
+		{"dead letter of a ranking", `{"size":"10ms","grace":"0s","top_groups":3}`, client.OnErrorDeadLetter, "absorbed=5", true},
+		{"skip", `{"size":"10ms","grace":"0s"}`, client.OnErrorSkip, "absorbed=5 discarded=1", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -121,7 +121,7 @@ func TestPolicyPassesOnlyTheRefusedResult(t *testing.T) {
 func TestAccountOfAggregate(t *testing.T) {
 	t.Parallel()
 	k := newCounter(t, harness.Options{Args: []string{"--hold-format-version", "15"}})
-	const top = `{"size":"10ms","top_records":1,"rank_by":"value.p"`
+	const top = `{"size":"10ms","grace":"0s","top_records":1,"rank_by":"value.p"`
 	expect := func(records int64, outcomes string, late int64) {
 		t.Helper()
 		replicatest.Await(t, fmt.Sprint(late, " late records"), func() bool { return k.expectAccount(records, outcomes).Account.Late == late })
@@ -134,7 +134,9 @@ func TestAccountOfAggregate(t *testing.T) {
 	}
 	k.at(`4 a {"p":9}`, `5 b {"p":9}`, `11 a {"p":0}`)
 	expect(7, "filtered=3 absorbed=4", 2)
-	k.putTimeless(stageOf("aggregate", top+`}`))
+	discarding := stageOf("aggregate", top+`}`)
+	discarding.OnError = client.OnErrorDrop
+	k.putTimeless(discarding)
 	k.at(`6 a {"p":9}`, `12 a {}`)
 	expect(9, "filtered=3 absorbed=4 rejected=2 discarded=2", 3)
 	k.crash()

@@ -76,7 +76,7 @@ func TestAggregateIsExactAcrossPartitions(t *testing.T) {
 	aggregateInto(t, b, "clicks", "sessions",
 		`aggregate,config={"by":"value.user","gap":"3s","grace":"30s","distinct":["page"],"last":["page"]}`)
 	aggregateInto(t, b, "clicks", "alerts", `aggregate,config={"by":"value.user","sliding":"1m","grace":"30s","threshold":8}`)
-	aggregateInto(t, b, "clicks", "top", `aggregate,config={"by":"value.user","size":"1h","top_groups":10}`)
+	aggregateInto(t, b, "clicks", "top", `aggregate,config={"by":"value.user","size":"1h","grace":"0s","top_groups":10}`)
 	cliOutput(t, b, "produce", "clicks", "--format", "ndjson", "--file", inputFile(t, clicks...))
 	b.Kill(t)
 	b = b.Restart(t)
@@ -122,7 +122,7 @@ func TestAggregatePausesAtAResultThatOthersDependOn(t *testing.T) {
 	c := b.Client(t)
 	pushPlugins(t, c, "aggregate")
 	topic(t, c, "notes", 1)
-	aggregateInto(t, b, "notes", "recent", `aggregate,config={"sliding":"1m","last":["n"]}`)
+	aggregateInto(t, b, "notes", "recent", `aggregate,config={"sliding":"1m","grace":"0s","last":["n"]}`)
 	cliOutput(t, b, "topic", "alter", "recent", "--config", "max.message.bytes=2000")
 	large := strings.Repeat("x", 3000)
 	var notes []string
@@ -147,7 +147,7 @@ func TestDroppedRecordsDoNotHoldAComputedTime(t *testing.T) {
 	topic(t, c, "failures", 1)
 	cliOutput(t, b, "derive", "create", "failures", "--topic", "logins", "--output", "failures", "--idle-timeout", "2s",
 		"-s", `compute,config={"timestamp":"value.t"}`, "-s", `filter,config={"keep":"value.failed == true"}`,
-		"-s", `aggregate,config={"by":"value.user","size":"1s"}`)
+		"-s", `aggregate,config={"by":"value.user","size":"1s","grace":"0s"}`)
 	produce(t, c, "logins", 0, `k={"t":1,"user":1,"failed":true}`, `k={"t":1000,"user":2,"failed":true}`)
 	replicatest.Await(t, "the window closes", func() bool {
 		produce(t, c, "logins", 1, `k={"t":1000,"user":3,"failed":false}`)

@@ -117,7 +117,7 @@ derivations:
     output: totals
     stages:
       - {module: compute, config: {timestamp: value.at, key: lower(value.item), set: {cents: value.price * 100}}}
-      - {module: aggregate, on_error: pause, config: {size: 1m, fields: [cents]}}
+      - {module: aggregate, on_error: pause, config: {size: 1m, grace: 0s, fields: [cents]}}
 tests:
   - name: windows follow the computed time
     input:

@@ -15,13 +15,13 @@ derivations:
   - name: pairs
     inputs: [{topic: users, key: value.id}, {topic: orders, key: value.id}]
     output: pairs
-    stages: [{module: join, config: {within: 1m, late: route, late_topic: late}}]
+    stages: [{module: join, config: {within: 1m, grace: 0s, late: route, late_topic: late}}]
   - {name: of-user, topic: pairs, output: of-user, stages: [{module: compute, config: {value: {m: "concat('to ', value.users.mail)"}}}]}
   - {name: of-order, topic: pairs, output: of-order, stages: [{module: compute, config: {value: value.orders}}]}
   - name: by-mail
     inputs: [{topic: orders, key: value.mail}, {topic: users, key: value.mail}]
     output: by-mail
-    stages: [{module: join, config: {within: 1m, type: full}}, {module: compute, config: {value: {id: value.users.id}}}]
+    stages: [{module: join, config: {within: 1m, grace: 0s, type: full}}, {module: compute, config: {value: {id: value.users.id}}}]
   - {name: from-key, topic: by-mail, output: from-key, stages: [{module: compute, config: {set: {k: key}}}]}
   - {name: header, topic: users, output: header, stages: [{module: compute, config: {headers: {m: value.mail}, remove: [mail]}}]}
   - {name: removed, topic: users, output: removed, stages: [{module: compute, config: {set: {n: value.id + 1}, remove: [mail]}}]}
@@ -37,7 +37,7 @@ derivations:
       - {module: aggregate, config: {top_records: 1, rank_by: value.id}}
       - {module: split, config: {field: top}}
       - {module: project, config: {fields: {m: mail}}}
-  - {name: sessions, topic: users, output: sessions, stages: [{module: aggregate, config: {by: value.mail, gap: 1s}}]}
+  - {name: sessions, topic: users, output: sessions, stages: [{module: aggregate, config: {by: value.mail, gap: 1s, grace: 0s}}]}
   - name: asks
     topic: users
     output: asks

@@ -51,7 +51,7 @@ func TestDryRunOfAJoinIsLikeUse(t *testing.T) {
 	t.Parallel()
 	j := newJoiner(t, harness.Options{}, 1, 1)
 	id := must(registryOf(t, j.b).CreateSchema(deadline(t), "a-value", userSchema("")))(t).ID
-	const config = `{"type":"full","within":"1s"}`
+	const config = `{"type":"full","within":"1s","grace":"0s"}`
 	run := newInputsRun(config).
 		add("a", event{at: 1000, value: avroUser(t, id, 1, "x")}, event{at: 1000, value: avroUser(t, id, 1, "y")}).
 		add("b", event{at: 1500, value: `{"ref":1}`}, event{at: 1600, value: `{"ref":3}`}).

@@ -92,7 +92,7 @@ func TestDerivationAddsAFieldAndEncodesAggregates(t *testing.T) {
 	cliOutput(t, b, "derive", "create", "contacts", "--topic", "users", "--output", "contacts", "--strict",
 		"-s", `rename,encode=destination,on_error=pause,config={"fields":{"mail":"address"}}`)
 	cliOutput(t, b, "derive", "create", "totals", "--topic", "users", "--output", "totals",
-		"-s", `aggregate,encode=subject:totals-value,on_error=pause,config={"size":"1m","late":"route","late_topic":"late"}`)
+		"-s", `aggregate,encode=subject:totals-value,on_error=pause,config={"size":"1m","grace":"0s","late":"route","late_topic":"late"}`)
 	value := avroUser(t, id, 1, "a@x.org")
 	start := time.Now().Add(-time.Hour).Truncate(time.Minute).UnixMilli()
 	var lines []string

@@ -77,7 +77,7 @@ func TestOutageOfALinkHoldsStreamTime(t *testing.T) {
 	local.run("link", "pause", "old")
 	produceAt(t, clicks, "clicks", 1999)
 	local.run("derive", "create", "count", "--topic", "copied", "--output", "counts", "--idle-timeout", "2s",
-		"--stage", `aggregate,config={"size":"1s"}`)
+		"--stage", `aggregate,config={"size":"1s","grace":"0s"}`)
 	local.awaitProgressText("count", "its link is paused, failing or behind")
 	local.run("link", "resume", "old")
 	local.awaitValues("counts", `{"start":1000,"end":2000,"count":2}`) // the idle timeout applies again
@@ -101,7 +101,7 @@ func TestPendingTimerHoldsAnIdleWindow(t *testing.T) {
 	b.run("module", "push", "--builtin", "aggregate")
 	b.run("derive", "create", "echo", "--topic", "events", "--output", "echoed", "--idle-timeout", "1h", "--stage", "echo")
 	b.run("derive", "create", "count", "--topic", "echoed", "--output", "counts", "--idle-timeout", "100ms",
-		"--stage", `aggregate,config={"size":"1s"}`)
+		"--stage", `aggregate,config={"size":"1s","grace":"0s"}`)
 	events := kafkaClient(t, b.Broker)
 	produceAt(t, events, "events", 1000)
 	b.awaitProgressText("count", "derivation echo, partition 0 (pending timer)")

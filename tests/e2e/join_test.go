@@ -157,9 +157,9 @@ func TestJoinMatchesItsModelThroughKills(t *testing.T) {
 	for name, partitions := range map[string]int32{"a": 2, "b": 3, "out": 1, "totals": 1} {
 		harness.CreateTopic(t, j.c, client.TopicSpec{Name: name, Partitions: partitions, Replication: 3})
 	}
-	j.put(stageOf("join", `{"type":"full","before":"300ms","after":"900ms"}`))
+	j.put(stageOf("join", `{"type":"full","before":"300ms","after":"900ms","grace":"0s"}`))
 	window := client.DerivationSpec{Topic: "out", Output: "totals", IdleTimeoutMS: client.IdleTimeoutOff}
-	window.Stages = []client.Stage{stageOf("aggregate", `{"size":"100ms"}`)}
+	window.Stages = []client.Stage{stageOf("aggregate", `{"size":"100ms","grace":"0s"}`)}
 	must(j.c.PutDerivation(deadline(t), "window", window))(t)
 
 	seed := rand.Uint64()
@@ -193,7 +193,7 @@ func TestJoinIsOneResource(t *testing.T) {
 	j.send("a", event{0, 1000, "", `{"id":1}`}, event{0, 1000, "", `{"id":2}`})
 	j.send("b", event{1, 1500, "", `{"ref":1}`})
 	cliOutput(t, j.b, "derive", "create", "match", "--input", "a:value.id", "--input", "b:value.ref", "-o", "out",
-		"--idle-timeout", "off", "--stage", `join,config={"type":"left","within":"1s"}`)
+		"--idle-timeout", "off", "--stage", `join,config={"type":"left","within":"1s","grace":"0s"}`)
 	first := j.awaitCounts(client.JoinCounts{Matched: 2})
 	shown := cliOutput(t, j.b, "derive", "get", "match")
 	for _, want := range []string{"Input         b by value.ref", "by inputs, into 2 partitions", "b/1", "Join: 2 matched, 0 unmatched"} {
@@ -203,7 +203,7 @@ func TestJoinIsOneResource(t *testing.T) {
 	wantText(t, cliFailure(t, j.b, "topic", "delete", "b"), "derivation match")
 
 	must(j.c.AlterTopic(deadline(t), "b", client.TopicChange{Partitions: 5}))(t)
-	j.put(stageOf("filter", `{"keep":"topic == 'a' or value.ref != 3"}`), stageOf("join", `{"type":"full","within":"1s"}`))
+	j.put(stageOf("filter", `{"keep":"topic == 'a' or value.ref != 3"}`), stageOf("join", `{"type":"full","within":"1s","grace":"0s"}`))
 	j.send("b", event{4, 1600, "", `{"ref":2}`}, event{3, 1600, "", `{"ref":3}`}, event{3, 1600, "", `{"ref":4}`})
 	j.advance(9000)
 	results := []string{`1={"a":{"id":1},"b":{"ref":1}}`, `2={"a":{"id":2},"b":{"ref":2}}`, `4={"a":null,"b":{"ref":4}}`}
@@ -270,14 +270,14 @@ func TestEachInputNeedsPermission(t *testing.T) {
 	for _, name := range []string{"a", "b", "out"} {
 		topic(t, j.c, name, 1)
 	}
-	j.put(pausing(stageOf("join", `{"within":"1s"}`)))
+	j.put(pausing(stageOf("join", `{"within":"1s","grace":"0s"}`)))
 	j.send("b", event{0, 1, "", `{}`})
 	j.await("the pause", func(d *client.Derivation) bool { return d.Paused })
 	security := client.NewSecurity(j.c)
 	must(security.CreateACLs(deadline(t), client.ACL{Principal: "User:ann", Role: "developer", Name: "*"},
 		client.ACL{Principal: "User:ann", Operation: "read", ResourceType: "topic", Name: "b", Permission: "deny"}))(t)
 	ann := b.ClientWith(t, client.Options{Token: must(security.CreateToken(deadline(t), client.TokenSpec{Principal: "User:ann"}))(t).Token})
-	_, put := ann.PutDerivation(deadline(t), "copy", joinSpec(stageOf("join", `{"within":"1s"}`)))
+	_, put := ann.PutDerivation(deadline(t), "copy", joinSpec(stageOf("join", `{"within":"1s","grace":"0s"}`)))
 	_, replay := ann.AlterDerivation(deadline(t), "match", client.DerivationChange{StartFrom: client.Earliest})
 	_, state := client.ReadState(deadline(t), ann, "match", client.StateQuery{})
 	for _, err := range []error{put, replay, state} {

@@ -29,7 +29,7 @@ func backlogOf(pairs int64, fillers int) (as, bs []event) {
 
 func (j *joiner) joinBacklog(before ...client.Stage) {
 	j.t.Helper()
-	j.put(append(before, stageOf("join", `{"within":"10ms","on_missing":"drop"}`), stageOf("project", `{"fields":{"id":"a.id"}}`))...)
+	j.put(append(before, stageOf("join", `{"within":"10ms","grace":"0s","on_missing":"drop"}`), stageOf("project", `{"fields":{"id":"a.id"}}`))...)
 }
 
 // fillFromRaw makes a derivation copy a new topic "raw" to a.

@@ -20,7 +20,7 @@ func TestJoinFailsOnlyTheBadRecord(t *testing.T) {
 	j.send("a", event{0, 1, "", `{"id":1}`})
 	j.send("b", event{0, 1, "own", `{"card":"secret"}`}, event{0, 1, "", `{"ref":[1]`}, event{0, 1, "", "{\"ref\":1,\"x\":\"\xff\"}"},
 		event{0, 1_700_000_000_000_000, "", `{"ref":1}`}, event{0, 1, "", `{"ref":1}`})
-	join := stageOf("join", `{"within":"1s"}`)
+	join := stageOf("join", `{"within":"1s","grace":"0s"}`)
 	j.put(pausing(join))
 	d := j.await("the pause", func(d *client.Derivation) bool { return d.PausedRecord != nil })
 	if *d.PausedRecord != (client.RecordPosition{Topic: "b"}) || strings.Contains(d.PauseReason, "secret") {
@@ -50,7 +50,7 @@ func TestJoinFailsOnlyTheBadRecord(t *testing.T) {
 func TestLateRecordsNeverContradictAJoin(t *testing.T) {
 	t.Parallel()
 	j := newJoiner(t, harness.Options{}, 1, 1)
-	j.put(stageOf("join", `{"type":"left","within":"1s"}`))
+	j.put(stageOf("join", `{"type":"left","within":"1s","grace":"0s"}`))
 	j.send("a", event{0, 1000, "", `{"id":"reported"}`}, event{0, 1000, "", `{"id":"matched"}`})
 	j.send("b", event{0, 1000, "", `{"ref":"matched"}`})
 	j.advance(2001)
@@ -68,7 +68,7 @@ func TestLateRecordsNeverContradictAJoin(t *testing.T) {
 	d := j.awaitCounts(client.JoinCounts{Matched: 3, Unmatched: 3, Late: 3})
 	const pair = `matched={"a":{"id":"matched"},"b":{"ref":"matched"}}`
 	j.expect("out", pair, pair, `reported={"a":{"id":"reported"},"b":null}`, `a2001={"a":{"id":"a2001","ref":"b2001"},"b":null}`)
-	if d.Account.Rejected.Records != 2 {
+	if d.Account.DeadLettered.Records != 2 {
 		t.Errorf("the account is %+v", d.Account)
 	}
 }
@@ -189,7 +189,7 @@ func TestUnwritableResultPausesAJoin(t *testing.T) {
 	j := newJoiner(t, harness.Options{}, 1, 1)
 	limit := func(bytes string) { cliOutput(t, j.b, "topic", "alter", "out", "--config", "max.message.bytes="+bytes) }
 	limit("1024")
-	j.put(stageOf("join", `{"type":"left","within":"1s"}`))
+	j.put(stageOf("join", `{"type":"left","within":"1s","grace":"0s"}`))
 	large := fmt.Sprintf(`{"id":1,"pad":%q}`, strings.Repeat("x", 2000))
 	j.send("a", event{0, 1, "", large})
 	j.advance(9000)
@@ -208,7 +208,7 @@ func TestWindowAfterAJoinWaitsForOverdueTimers(t *testing.T) {
 	t.Parallel()
 	const unmatched = 40
 	j := newJoiner(t, harness.Options{}, 1, 1)
-	j.put(stageOf("join", `{"type":"left","within":"1s"}`), stageOf("project", `{"fields":{"id":"a.id"}}`), stageOf("aggregate", `{"size":"1s"}`))
+	j.put(stageOf("join", `{"type":"left","within":"1s","grace":"0s"}`), stageOf("project", `{"fields":{"id":"a.id"}}`), stageOf("aggregate", `{"size":"1s","grace":"0s"}`))
 	for n := range unmatched {
 		j.send("a", event{0, 1, "", fmt.Sprintf(`{"id":%d,"pad":%q}`, n, strings.Repeat("x", 1_000_000))})
 	}
@@ -223,7 +223,7 @@ func TestWindowAfterAJoinWaitsForOverdueTimers(t *testing.T) {
 func TestWindowAfterAJoinClosesWithoutALaterPair(t *testing.T) {
 	t.Parallel()
 	j := newJoiner(t, harness.Options{}, 2, 1)
-	j.put(stageOf("join", `{"within":"1s"}`), stageOf("aggregate", `{"size":"1s"}`))
+	j.put(stageOf("join", `{"within":"1s","grace":"0s"}`), stageOf("aggregate", `{"size":"1s","grace":"0s"}`))
 	j.send("b", event{0, 1500, "", `{"ref":1}`})
 	j.awaitCounts(client.JoinCounts{})
 	j.send("a", event{0, 1000, "", `{"id":1}`}) // the pair has the time of the other record

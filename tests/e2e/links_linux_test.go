@@ -283,7 +283,7 @@ func TestLinkedTopicsAreReadOnlyAndReadable(t *testing.T) {
 
 	target.run("view", "create", "full", "--topic", "orders", "-s", "lookup"+joinUsers)
 	target.run("derive", "create", "join", "--topic", "orders", "--output", "joined", "-s", "lookup"+joinUsers)
-	target.run("derive", "create", "count", "--topic", "orders", "--output", "counts", "-s", `aggregate,config={"size":"1h"}`)
+	target.run("derive", "create", "count", "--topic", "orders", "--output", "counts", "-s", `aggregate,config={"size":"1h","grace":"0s"}`)
 	for _, name := range []string{"full", "joined"} {
 		target.awaitValues(name, `{"user":"ann","row":1}`, `{"user":"bob","row":2}`)
 	}

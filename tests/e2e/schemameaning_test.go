@@ -25,7 +25,7 @@ func TestLateRecordsKeepTheirSchema(t *testing.T) {
 	topic(t, c, "totals", 1)
 	cliOutput(t, b, "module", "push", "--builtin", "aggregate")
 	cliOutput(t, b, "derive", "create", "totals", "--topic", "sales", "--output", "totals", "--stage",
-		`aggregate,decode=true,config={"by":"value.mail","size":"1m","late":"route","late_topic":"late"}`)
+		`aggregate,decode=true,config={"by":"value.mail","size":"1m","grace":"0s","late":"route","late_topic":"late"}`)
 	value := avroUser(t, id, 1, "a@x.org")
 	start := time.Now().Add(-time.Hour).Truncate(time.Minute).UnixMilli()
 	var lines []string

@@ -331,7 +331,7 @@ func TestDerivationsOfOneSourceEachReachACheckpoint(t *testing.T) {
 
 func TestAggregatesOfDecodedRecords(t *testing.T) {
 	t.Parallel()
-	for _, config := range []string{`{"size":"1ms","fields":["id"]}`, `{"fields":["id"]}`} {
+	for _, config := range []string{`{"size":"1ms","grace":"0s","fields":["id"]}`, `{"fields":["id"]}`} {
 		k := newCounter(t, harness.Options{})
 		id := must(registryOf(t, k.b).CreateSchema(deadline(t), "u", userSchema("")))(t).ID
 		k.put(client.Stage{Module: "aggregate", Decode: true, Config: json.RawMessage(config)})

@@ -32,7 +32,7 @@ func TestWindowAfterWindowClosesOnOtherKeys(t *testing.T) {
 func TestJoinNamesTheInputThatHoldsIt(t *testing.T) {
 	t.Parallel()
 	j := newJoiner(t, harness.Options{}, 1, 2)
-	j.put(stageOf("join", `{"type":"left","within":"1s"}`))
+	j.put(stageOf("join", `{"type":"left","within":"1s","grace":"0s"}`))
 	j.send("a", event{0, 1000, "", `{"id":1}`})
 	j.send("b", event{0, 1000, "", `{"ref":2}`})
 	j.await("the wait for b", func(d *client.Derivation) bool {
@@ -50,7 +50,7 @@ func TestTimestampsOfMixedRecordsCauseAWarning(t *testing.T) {
 	stages := map[string]client.Stage{
 		"script": {Module: "retime"},
 		"pass":   {Module: "pass"}, "time": stageOf("compute", `{"timestamp":"value.at"}`), "unique": stageOf("unique", `{"by":"value.id","within":"1h"}`),
-		"window": stageOf("aggregate", `{"by":"value.id","size":"1m"}`), "rekey": stageOf("rekey", `{"fields":["id"]}`),
+		"window": stageOf("aggregate", `{"by":"value.id","size":"1m","grace":"0s"}`), "rekey": stageOf("rekey", `{"fields":["id"]}`),
 	}
 	const upstream = "an upstream derivation"
 	for n, flow := range []struct {

@@ -15,8 +15,8 @@ func (d *decoder) emit(a *Action, b []byte) error {
 	le := binary.LittleEndian
 	flags := b[1]
 	r := d.arena.Record(&d.in.Records[a.Index]) // what is not overwritten below is inherited
-	if flags&flagTimestamp != 0 {
-		r.Timestamp = int64(le.Uint64(b[48:]))
+	if at := int64(le.Uint64(b[48:])); flags&flagTimestamp != 0 && at != r.Timestamp {
+		r.Timestamp, r.Attributes = at, r.Attributes&^record.BrokerTime
 	}
 	headers, count, err := d.headerBlock(b)
 	if err != nil {

@@ -39,6 +39,8 @@ func (r *run) reject(i int, code uint16, message string) {
 	r.outcome.In++
 	c := cause{outcome: OutcomeRejected, code: code, message: message, limit: code != 0 && code == r.current.pauseCode}
 	switch {
+	case r.current.keepsLate(code):
+		r.deadLetter(i, c, r.current.dead)
 	case r.current.policy == abi.OnErrorPause || c.limit:
 		r.pause(i, c)
 	case r.current.policy != abi.OnErrorDeadLetter:

@@ -45,6 +45,11 @@ type State struct {
 	// Keys maps the key of a record to the one that a stage with StageSpec.ComparesKeys gets. A record that the stage keeps
 	// has its own key afterward. It may be nil, and is a pointer so that State is comparable.
 	Keys *map[string][]byte
+	// Lane identifies the partition that the records were first read from. A stage with StageSpec.ClosesWindows gets it as their
+	// partition, because only the records of one lane arrive in a fixed order.
+	Lane int32
+	// Retimed is set by a run in which the first stateful stage gets another timestamp than that of the source record.
+	Retimed bool
 }
 
 // compared returns the input of a call of a stage with StageSpec.ComparesKeys.
@@ -122,6 +127,10 @@ func (r *run) statefulCalls() error {
 	st.NoteDelay(r.current.timing.Delay)
 	defer r.current.pool.Reserve(&r.use)()
 	defer func() { r.from, r.call.State, r.call.Timer, r.call.BaseTimestamp, r.nth = all, nil, false, base, 0 }()
+	if r.current.closesWindows {
+		r.call.Partition = r.state.Lane
+		defer func() { r.call.Partition = r.in.Partition }()
+	}
 	names := r.pipeline.stateNames
 	s := statefulRun{
 		run: r, st: st, one: set{sources: []int32{-1}, intact: []bool{false}, timed: []bool{false}},
@@ -276,8 +285,12 @@ func (r *run) advancesTo(timestamp int64, timer bool) int64 {
 // beginCall starts the call for the only record of r.from.
 func (r *run) beginCall(st *state.Stage) {
 	at := r.from.records[0].Timestamp
+	shifted := !r.call.Timer && (r.state.Tick != nil || at != r.in.Records[r.source(0)].Timestamp)
+	if shifted && r.current.stateName == r.pipeline.stateNames[0] {
+		r.state.Retimed = true
+	}
 	if r.call.BaseTimestamp = at; r.current.leaders == nil && r.state.Held && !r.call.Timer {
-		st.BeginHeld(at, !r.current.inSourceTime && (r.state.Tick != nil || at != r.in.Records[r.source(0)].Timestamp))
+		st.BeginHeld(at, shifted && !r.current.inSourceTime)
 	} else {
 		st.Begin(r.advancesTo(at, r.call.Timer))
 	}

@@ -34,6 +34,11 @@ type Tick struct {
 func (s *Stage) BeginHeld(timestamp int64, shifted bool) {
 	s.Begin(min(timestamp, 0)) // modules calculate with stream time, so it must not stay unknown
 	s.seen, s.shifted, s.recordTime = max(s.seen, timestamp), s.shifted || shifted, timestamp
+	if timestamp > s.table.Present {
+		s.future.Note(timestamp)
+	} else {
+		s.reached = max(s.reached, timestamp)
+	}
 }
 
 // now is the time by which values expire in the current call.

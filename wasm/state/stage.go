@@ -14,6 +14,8 @@ type Stage struct {
 	isLive         func(stored []byte) bool // live, without an allocation for each scan
 	clock
 	lowered    lowering
+	reached    int64 // see Reached
+	future     Future
 	recordTime int64 // of the current call, if it began with BeginHeld
 	readTime   bool  // the current call has read stream time
 	usedExpiry bool  // the current call has read or written a value that expires
@@ -30,7 +32,8 @@ func (t *Table) Stage(name string) *Stage {
 	}
 	s := &Stage{
 		table: t, values: prefixOf(name, kindValue), timers: prefixOf(name, kindTimer),
-		clockKey: []byte(prefixOf(name, kindClock)), recordTime: unknown, Counters: Counters{table: t, prefix: prefixOf(name, kindCount)},
+		clockKey: []byte(prefixOf(name, kindClock)), recordTime: unknown, reached: unknown,
+		Counters: Counters{table: t, prefix: prefixOf(name, kindCount)},
 	}
 	s.timersEnd, s.isLive = []byte(behind(s.timers)), s.live
 	s.clock = clock{time: unknown, seen: unknown, timerFrom: s.timers, timerAt: unknown}

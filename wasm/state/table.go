@@ -41,6 +41,9 @@ const (
 
 // Table is the state of all stages of a pipeline in one source partition. Not safe for concurrent use.
 type Table struct {
+	// Present is the time after which a timestamp is in the future. Only Stage.Reached depends on it.
+	Present int64
+
 	base    Base // nil: empty
 	err     error
 	usage   Usage

@@ -10,7 +10,7 @@ derivations:
     stages:
       - {module: compute, config: {key: value.bidder, value: {}}}
       # In Flink, bids that are exactly ten seconds apart share a session.
-      - {module: aggregate, config: {gap: 10001ms}}
+      - {module: aggregate, config: {gap: 10001ms, grace: 0s}}
       - module: compute
         config:
           value:

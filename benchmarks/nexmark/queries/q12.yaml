@@ -9,7 +9,7 @@ derivations:
     idle_timeout_ms: -1
     stages:
       - {module: compute, config: {key: value.bidder, value: {}}}
-      - {module: aggregate, config: {size: 10s}}
+      - {module: aggregate, config: {size: 10s, grace: 0s}}
       - module: compute
         config:
           value:

@@ -19,6 +19,7 @@ derivations:
       - module: aggregate
         config:
           size: 1d
+          grace: 0s
           distinct: [bidder, auction]
           subtotals: {by: rank, values: [1, 2, 3], distinct: [bidder, auction]}
           last: [date_time]

@@ -14,7 +14,7 @@ derivations:
           value:
             price: value.price
             rank: if(value.price < 10000, 1, value.price < 1000000, 2, 3)
-      - {module: aggregate, config: {size: 1d, fields: [price], subtotals: {by: rank, values: [1, 2, 3]}}}
+      - {module: aggregate, config: {size: 1d, grace: 0s, fields: [price], subtotals: {by: rank, values: [1, 2, 3]}}}
       - module: compute
         config:
           value:

@@ -9,5 +9,5 @@ derivations:
     idle_timeout_ms: -1
     stages:
       - {module: rekey, config: {fields: [bidder, auction]}}
-      - {module: aggregate, config: {size: 7d, top_records: 1, rank_by: [timestamp, value.price]}}
+      - {module: aggregate, config: {size: 7d, grace: 0s, top_records: 1, rank_by: [timestamp, value.price]}}
       - {module: split, config: {field: top}}

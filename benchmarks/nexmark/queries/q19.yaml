@@ -9,5 +9,5 @@ derivations:
     idle_timeout_ms: -1
     stages:
       - module: aggregate
-        config: {by: value.auction, size: 7d, top_records: 10, rank_by: [value.price, timestamp asc]}
+        config: {by: value.auction, size: 7d, grace: 0s, top_records: 10, rank_by: [value.price, timestamp asc]}
       - {module: split, config: {field: top}}

@@ -17,7 +17,7 @@ derivations:
         config:
           keep: timestamp <= value.auctions.expires
       # The bids of an auction are less than 20 seconds apart, so they form one session.
-      - {module: aggregate, config: {gap: 20s, fields: [bids.price], first: [auctions.category]}}
+      - {module: aggregate, config: {gap: 20s, grace: 0s, fields: [bids.price], first: [auctions.category]}}
       - module: compute
         config:
           value:
@@ -28,7 +28,7 @@ derivations:
     output: q4
     idle_timeout_ms: -1
     stages:
-      - {module: aggregate, config: {by: value.category, size: 7d, fields: [price]}}
+      - {module: aggregate, config: {by: value.category, size: 7d, grace: 0s, fields: [price]}}
       - module: compute
         config:
           value:

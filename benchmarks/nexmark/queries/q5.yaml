@@ -9,7 +9,7 @@ derivations:
     idle_timeout_ms: -1
     stages:
       - {module: compute, config: {key: value.auction, value: {}}}
-      - {module: aggregate, config: {size: 10s, advance: 2s, top_groups: 1, ties: true}}
+      - {module: aggregate, config: {size: 10s, grace: 0s, advance: 2s, top_groups: 1, ties: true}}
       - module: compute
         config:
           value:

@@ -24,16 +24,16 @@ derivations:
             price: value.bids.price
             time: timestamp
       # The bids of an auction are less than 20 seconds apart, so they form one session.
-      - {module: aggregate, config: {gap: 20s, top_records: 1, rank_by: [value.price, timestamp asc]}}
+      - {module: aggregate, config: {gap: 20s, grace: 0s, top_records: 1, rank_by: [value.price, timestamp asc]}}
       - {module: split, config: {field: top}}
   - name: q6
     topic: q6-winners
     output: q6
     idle_timeout_ms: -1
     stages:
-      - {module: aggregate, config: {by: value.seller, size: 7d, top_records: 10, rank_by: [value.time, value.id]}}
+      - {module: aggregate, config: {by: value.seller, size: 7d, grace: 0s, top_records: 10, rank_by: [value.time, value.id]}}
       - {module: split, config: {field: top}}
-      - {module: aggregate, config: {by: value.seller, size: 7d, fields: [price]}}
+      - {module: aggregate, config: {by: value.seller, size: 7d, grace: 0s, fields: [price]}}
       - module: compute
         config:
           value:

@@ -8,6 +8,6 @@ derivations:
     output: q7
     idle_timeout_ms: -1
     stages:
-      - {module: aggregate, config: {size: 10s, top_records: 1, ties: true, rank_by: value.price}}
+      - {module: aggregate, config: {size: 10s, grace: 0s, top_records: 1, ties: true, rank_by: value.price}}
       - {module: split, config: {field: top}}
       - {module: compute, config: {remove: [channel, url]}}

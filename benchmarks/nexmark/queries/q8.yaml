@@ -16,7 +16,7 @@ derivations:
           value:
             name: value.name
             auction: if(topic == 'auctions', true)
-      - {module: aggregate, config: {size: 10s, first: [name, auction]}}
+      - {module: aggregate, config: {size: 10s, grace: 0s, first: [name, auction]}}
       - module: filter
         config:
           keep: value.first.name != null and value.first.auction != null

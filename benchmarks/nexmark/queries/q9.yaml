@@ -16,7 +16,7 @@ derivations:
         config:
           keep: timestamp <= value.auctions.expires
       # The bids of an auction are less than 20 seconds apart, so they form one session.
-      - {module: aggregate, config: {gap: 20s, top_records: 1, rank_by: [value.bids.price, timestamp asc]}}
+      - {module: aggregate, config: {gap: 20s, grace: 0s, top_records: 1, rank_by: [value.bids.price, timestamp asc]}}
       - {module: split, config: {field: top}}
       - module: compute
         config:

@@ -111,7 +111,7 @@ func (e *Endpoint) convert(r Request, body []byte) Delivery {
 		body = []byte{}
 	}
 	d := Delivery{ID: e.id(r.Headers, body), Reply: e.scheme.reply}
-	d.Record.Timestamp, d.Record.Value = r.Time.UnixMilli(), body
+	d.Record.Timestamp, d.Record.Attributes, d.Record.Value = r.Time.UnixMilli(), record.BrokerTime, body
 	d.Record.Key = e.pick(r.Headers, body, e.spec.KeyHeader, e.spec.KeyField)
 	for _, name := range e.stored {
 		for _, value := range r.Headers.PeekAll(name) {

@@ -7,6 +7,7 @@ use crate::{decimal, distinct, order, top, Refusal, CODE_UNUSABLE};
 use json::{kind, several_reason, Field, Fields, Found, Identity, Kind, CODE_NOT_JSON, CODE_SEVERAL};
 use std::ops::Range;
 use std::rc::Rc;
+use wasmill::Record;
 
 /// The first and last values of a window share this size, so that any merge of totals fits in the state.
 const MAX_PICKED: usize = 256 << 10;
@@ -38,6 +39,8 @@ pub struct Parts {
 
 pub struct Input<'a> {
     pub at: i64,
+    /// The source partition. The records of one lane arrive in the order of its log.
+    pub lane: u32,
     /// Stream time. Totals that never end do not use it.
     pub now: i64,
     pub value: &'a [u8],
@@ -90,14 +93,15 @@ impl Extractor {
     }
 
     #[inline(always)]
-    pub fn extract<'a>(&'a mut self, value: &'a [u8], at: i64, now: i64) -> Result<Input<'a>, Refusal> {
+    pub fn extract<'a>(&'a mut self, value: &'a [u8], r: &Record, now: i64) -> Result<Input<'a>, Refusal> {
+        let at = r.timestamp();
         if self.parses {
             self.parse(value, at)?;
         }
         if self.windowed && at.unsigned_abs() > 1 << 62 {
             return Err((CODE_UNUSABLE, "the timestamp is out of range".into()));
         }
-        Ok(Input { at, now, value, parts: &self.parts })
+        Ok(Input { at, lane: r.batch.partition() as u32, now, value, parts: &self.parts })
     }
 
     #[inline(never)]

@@ -176,7 +176,7 @@ impl Aggregate {
         if keys::is_reserved(&group) {
             return Err((CODE_UNUSABLE, "the group begins with bytes that are reserved for the state".into()));
         }
-        let input = self.extractor.extract(value, r.timestamp(), now)?;
+        let input = self.extractor.extract(value, r, now)?;
         Ok(match &mut self.active {
             Active::Fixed => self.fixed.add(&group, spelling, &input, out),
             Active::Sessions(sessions) => sessions.add(&group, &input),

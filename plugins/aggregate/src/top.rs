@@ -2,16 +2,30 @@
 
 use crate::layout::Top;
 use crate::wire::{Reader, Writer};
+use std::cmp::Ordering;
 
 /// The size of the values and their orders in one list.
 pub const MAX_BYTES: usize = 512 << 10;
 
-/// Its order breaks ties by the earlier timestamp, and then by the bytes of the value.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy)]
 pub struct Entry<'a> {
     pub order: &'a [u8],
     pub at: i64,
+    pub lane: u32,
     pub value: &'a [u8],
+}
+
+impl Entry<'_> {
+    /// Whether this entry ranks above one that arrived before it. Ties go to the earlier timestamp, the lower lane and
+    /// the earlier arrival. If `latest` is true, the lane and the arrival count the other way. Without it, the entries
+    /// come from a list that is in order already.
+    #[inline(always)]
+    fn precedes(&self, old: &Entry, latest: Option<bool>) -> bool {
+        match (self.order, self.at).cmp(&(old.order, old.at)) {
+            Ordering::Equal => latest.is_some_and(|latest| (self.lane < old.lane) != latest),
+            order => order.is_lt(),
+        }
+    }
 }
 
 /// Yields each entry with the offset of its end.
@@ -33,15 +47,16 @@ impl<'a> Iterator for Entries<'a> {
         if r.0.is_empty() {
             return None;
         }
-        Some((Entry { order: r.bytes(), at: r.time(), value: r.bytes() }, self.size - r.0.len()))
+        let (order, at, (lane, value)) = (r.bytes(), r.time(), r.laned());
+        Some((Entry { order, at, lane, value }, self.size - r.0.len()))
     }
 }
 
-/// Adds an entry if it is among the best, and reports whether it is.
-pub fn offer<T>(list: &mut Vec<u8>, new: Entry, top: &Top<T>) -> bool {
+/// Adds an entry if it is among the best, and reports whether it is. See `Entry::precedes` for `latest`.
+pub fn offer<T>(list: &mut Vec<u8>, new: Entry, top: &Top<T>, latest: Option<bool>) -> bool {
     let mut place = 0;
     for (i, (entry, end)) in entries(list).enumerate() {
-        if new < entry {
+        if new.precedes(&entry, latest) {
             break;
         }
         if i + 1 == top.n && !(top.ties && entry.order == new.order) {
@@ -56,7 +71,7 @@ pub fn offer<T>(list: &mut Vec<u8>, new: Entry, top: &Top<T>) -> bool {
 #[inline(never)]
 fn insert<T>(list: &mut Vec<u8>, place: usize, new: Entry, top: &Top<T>) {
     let worse = list.split_off(place);
-    list.bytes(new.order).time(new.at).bytes(new.value).extend_from_slice(&worse);
+    list.bytes(new.order).time(new.at).laned(new.lane, new.value).extend_from_slice(&worse);
     let mut rest = entries(list).skip(top.n - 1);
     let end = rest.next().map(|(last, end)| {
         rest.take_while(|(entry, _)| top.ties && entry.order == last.order).last().map_or(end, |(_, end)| end)

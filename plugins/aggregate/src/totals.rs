@@ -1,4 +1,5 @@
-//! The totals of some records of one group. They do not depend on the order of additions and merges.
+//! The totals of some records of one group. They depend only on the order of the records that have the same timestamp
+//! and lane. Totals that are merged have no timestamp in common.
 
 use crate::counts::Counts;
 use crate::input::Input;
@@ -20,6 +21,8 @@ const PENDING_VERSION: u8 = 3;
 const SUBTOTALS_VERSION: u8 = 4;
 /// Totals of this version also have the counts of removed subtotals.
 const REMOVED_VERSION: u8 = 5;
+/// Added to the version of totals that may hold a lane, which earlier plugins would emit as a part of the value.
+const LANED: u8 = 0x10;
 /// Totals of this version have no `Values`.
 const KEYED_VERSION: u8 = 1;
 
@@ -27,6 +30,7 @@ const KEYED_VERSION: u8 = 1;
 #[derive(Clone, Default)]
 struct Pick {
     at: i64,
+    lane: u32,
     value: Vec<u8>,
 }
 
@@ -102,7 +106,7 @@ impl Totals {
         self.stats.fill(Stats::default());
         self.distinct.iter_mut().zip(0..).for_each(|(set, index)| *set = Set { count: 0, epoch: self.epoch, index });
         for pick in &mut self.picks {
-            pick.at = 0;
+            (pick.at, pick.lane) = (0, 0);
             pick.value.clear();
         }
         self.top.clear();
@@ -138,8 +142,9 @@ impl Totals {
     #[inline(always)]
     pub fn add(&mut self, input: &Input) -> bool {
         if let Some(top) = &self.layout.top_records {
-            let entry = top::Entry { order: &input.parts.order, at: input.at, value: input.value };
-            if !top::offer(&mut self.top, entry, top) {
+            let entry = top::Entry { order: &input.parts.order, at: input.at, lane: input.lane, value: input.value };
+            let latest = top.terms.iter().any(|term| term.of.is_none() && !term.ascending);
+            if !top::offer(&mut self.top, entry, top, Some(latest)) {
                 return false;
             }
         }
@@ -151,7 +156,7 @@ impl Totals {
             self.stats[i].add(n);
         }
         for (i, place) in &input.parts.picks {
-            self.picks[*i].offer(input.at, &input.value[place.clone()], *i < self.layout.firsts);
+            self.picks[*i].offer(input.at, input.lane, &input.value[place.clone()], *i < self.layout.firsts);
         }
         true
     }
@@ -195,10 +200,10 @@ impl Totals {
         self.stats.iter_mut().zip(&other.stats).for_each(|(own, other)| own.merge(other));
         self.distinct.iter_mut().zip(&other.distinct).for_each(|(own, other)| own.count += other.count);
         for (i, pick) in other.picks.iter().enumerate().filter(|(_, pick)| !pick.value.is_empty()) {
-            self.picks[i].offer(pick.at, &pick.value, i < self.layout.firsts);
+            self.picks[i].offer(pick.at, pick.lane, &pick.value, i < self.layout.firsts);
         }
         if let Some(top) = &self.layout.top_records {
-            top::entries(&other.top).all(|(entry, _)| top::offer(&mut self.top, entry, top));
+            top::entries(&other.top).all(|(entry, _)| top::offer(&mut self.top, entry, top, None));
         }
     }
 
@@ -215,12 +220,13 @@ impl Totals {
     }
 
     pub fn encode(&self, to: &mut Vec<u8>) {
-        to.push(match self.layout.subtotals {
+        let version = match self.layout.subtotals {
             _ if self.counts.has_removed() => REMOVED_VERSION,
             Some(_) => SUBTOTALS_VERSION,
             None if self.values.has_pending() => PENDING_VERSION,
             None => VERSION,
-        });
+        };
+        to.push(if self.picks.is_empty() && self.top.is_empty() { version } else { version | LANED });
         to.bytes(&self.layout.text).uints([self.count, self.partial.into(), self.epoch]);
         self.counts.encode(to);
         self.stats.iter().for_each(|stats| stats.encode(to));
@@ -228,7 +234,7 @@ impl Totals {
             to.uints([set.count, set.epoch, set.index]);
         }
         for pick in &self.picks {
-            to.time(pick.at).bytes(&pick.value);
+            to.time(pick.at).laned(pick.lane, &pick.value);
         }
         to.bytes(&self.top);
         if self.has_sets() {
@@ -241,7 +247,9 @@ impl Totals {
     pub fn read(&mut self, stored: &[u8]) {
         match stored {
             [b'{', ..] => self.parse(stored),
-            [KEYED_VERSION..=REMOVED_VERSION, rest @ ..] => self.decode(stored, Reader(rest)),
+            [version, rest @ ..] if (KEYED_VERSION..=REMOVED_VERSION).contains(&(version & !LANED)) => {
+                self.decode(stored, Reader(rest))
+            }
             _ => panic!("{FOREIGN}"),
         }
     }
@@ -292,7 +300,7 @@ impl Totals {
         }
         let [count, partial, epoch] = r.uints();
         (self.count, self.partial, self.epoch) = (count, partial != 0, epoch);
-        self.counts.decode(&mut r, stored[0] == REMOVED_VERSION);
+        self.counts.decode(&mut r, stored[0] & !LANED == REMOVED_VERSION);
         self.stats.fill_with(|| Stats::decode(&mut r));
         let keyed = stored[0] == KEYED_VERSION;
         for (set, i) in self.distinct.iter_mut().zip(0..) {
@@ -301,7 +309,9 @@ impl Totals {
         }
         for pick in &mut self.picks {
             pick.at = r.time();
-            r.bytes().clone_into(&mut pick.value);
+            let (lane, value) = r.laned();
+            pick.lane = lane;
+            value.clone_into(&mut pick.value);
         }
         r.bytes().clone_into(&mut self.top);
         if keyed || !self.has_sets() {
@@ -442,11 +452,10 @@ fn object<T>(opening: &[u8], columns: &[Column], totals: &[T], render: fn(&T, &m
 }
 
 impl Pick {
-    /// The bytes decide between values of the same time, because their order of arrival can vary.
-    fn offer(&mut self, at: i64, value: &[u8], first: bool) {
-        let (new, old) = ((at, value), (self.at, &self.value[..]));
-        if self.value.is_empty() || if first { new < old } else { new > old } {
-            self.at = at;
+    /// Among values of the same time, the lanes decide, because their order of arrival can vary. Then the arrival does.
+    fn offer(&mut self, at: i64, lane: u32, value: &[u8], first: bool) {
+        if self.value.is_empty() || ((at, lane) < (self.at, self.lane)) == first {
+            (self.at, self.lane) = (at, lane);
             json::assign(value, &mut self.value);
         }
     }

@@ -6,6 +6,7 @@
 //! | `time` | 8, big-endian with the sign bit flipped, so that keys sort by time |
 //! | `wide` | 16, little-endian |
 //! | `bytes` | A `uint` length and the content |
+//! | `laned` | `bytes` with a JSON text. For a lane other than 0, a zero byte and the lane (4, little-endian) precede it |
 
 use wasmill::state;
 
@@ -21,6 +22,7 @@ pub trait Writer {
     fn time(&mut self, at: i64) -> &mut Self;
     fn wide(&mut self, n: i128) -> &mut Self;
     fn bytes(&mut self, content: &[u8]) -> &mut Self;
+    fn laned(&mut self, lane: u32, json: &[u8]) -> &mut Self;
 }
 
 impl Writer for Vec<u8> {
@@ -65,6 +67,16 @@ impl Writer for Vec<u8> {
         json::append(content, self.uint(content.len() as u64));
         self
     }
+
+    #[inline(always)]
+    fn laned(&mut self, lane: u32, text: &[u8]) -> &mut Self {
+        if lane == 0 {
+            return self.bytes(text);
+        }
+        json::append_start(&(u64::from(lane) << 8).to_le_bytes(), 5, self.uint(text.len() as u64 + 5));
+        json::append(text, self);
+        self
+    }
 }
 
 #[inline(never)]
@@ -76,6 +88,14 @@ fn write_each<'a>(all: &[u64], to: &'a mut Vec<u8>) -> &'a mut Vec<u8> {
 pub struct Reader<'a>(pub &'a [u8]);
 
 impl<'a> Reader<'a> {
+    #[inline(always)]
+    pub fn laned(&mut self) -> (u32, &'a [u8]) {
+        match self.bytes() {
+            [0, a, b, c, d, text @ ..] => (u32::from_le_bytes([*a, *b, *c, *d]), text),
+            text => (0, text),
+        }
+    }
+
     #[inline(always)]
     pub fn array<const N: usize>(&mut self) -> [u8; N] {
         let (first, rest) = self.0.split_first_chunk().expect(FOREIGN);

@@ -25,6 +25,9 @@ enum Tombstones {
     Drop,
 }
 
+/// An hour, which is also what topics accept by default.
+const DEFAULT_MAX_AHEAD: i64 = 3_600_000;
+
 struct Compute {
     scope: Scope,
     shape: Shape,
@@ -49,7 +52,7 @@ impl Transform for Compute {
             s.raw("timestamp").map(|json| Setting::not_null("timestamp".into(), json, &mut scope)).transpose()?;
         let max_ahead = match s.duration("max_ahead")? {
             Some(_) if timestamp.is_none() => return Err(s.error("max_ahead", r#"needs "timestamp""#)),
-            limit => limit.unwrap_or(i64::MAX),
+            limit => limit.unwrap_or(DEFAULT_MAX_AHEAD),
         };
         let tombstones = match s.string("tombstones")?.as_deref() {
             None if timestamp.is_some() => Tombstones::Reject,

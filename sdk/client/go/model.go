@@ -79,5 +79,8 @@ const (
 	OnErrorPause      = api.OnErrorPause
 )
 
+// IdleTimeoutAuto is the default of DerivationSpec.IdleTimeoutMS.
+const IdleTimeoutAuto = api.IdleTimeoutAuto
+
 // IdleTimeoutOff disables the idle timeout in DerivationSpec.IdleTimeoutMS.
 const IdleTimeoutOff = api.IdleTimeoutOff

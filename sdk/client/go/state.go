@@ -47,7 +47,16 @@ type StreamTime struct{ Client *Client }
 
 // Advance lets the idle timeout of all derivations expire, and a further duration pass.
 func (s StreamTime) Advance(ctx context.Context, by time.Duration) error {
+	return s.advance(ctx, url.Values{"by_ms": {strconv.FormatInt(by.Milliseconds(), 10)}})
+}
+
+// FollowWatermarks advances all derivations to the watermarks of their sources.
+func (s StreamTime) FollowWatermarks(ctx context.Context) error {
+	return s.advance(ctx, url.Values{"watermarks": {"true"}})
+}
+
+func (s StreamTime) advance(ctx context.Context, query url.Values) error {
 	r := post("advance stream time", "/v1/stream-time/advance")
-	r.query, r.wait = url.Values{"by_ms": {strconv.FormatInt(by.Milliseconds(), 10)}}, 10*time.Minute
+	r.query, r.wait = query, 10*time.Minute
 	return s.Client.doJSON(ctx, r, nil, nil)
 }

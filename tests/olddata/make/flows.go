@@ -68,7 +68,7 @@ func joinedStreams(ctx context.Context, c *client.Client) error {
 func windowOfWindows(ctx context.Context, c *client.Client) error {
 	spec := client.DerivationSpec{Topic: "beats", Output: "beat-counts", IdleTimeoutMS: client.IdleTimeoutOff, Stages: []client.Stage{
 		{Module: "aggregate", Config: json.RawMessage(`{"size":"10ms","grace":"5ms"}`)},
-		{Module: "aggregate", Config: json.RawMessage(`{"size":"100ms"}`)},
+		{Module: "aggregate", Config: json.RawMessage(`{"size":"100ms","grace":"0s"}`)},
 	}}
 	err := errors.Join(createTopic(ctx, c, "beats"), createTopic(ctx, c, "beat-counts"), errorOf(c.PutDerivation(ctx, "count-beats", spec)))
 	for _, at := range []string{"1", "20"} {

@@ -20,7 +20,7 @@ func statefulDerivation(ctx context.Context, c *client.Client) error {
 	}
 	spec := client.DerivationSpec{Topic: "visits", Output: "tallies", StartFrom: client.Earliest, Stages: []client.Stage{
 		{Module: "unique", Config: json.RawMessage(`{"by":"value","within":"1m"}`)},
-		{Module: "aggregate", Config: json.RawMessage(`{"size":"10s"}`)},
+		{Module: "aggregate", Config: json.RawMessage(`{"size":"10s","grace":"0s"}`)},
 	}}
 	return errors.Join(createTopic(ctx, c, "visits"), createTopic(ctx, c, "tallies"),
 		errorOf(c.PutDerivation(ctx, "tally", spec)),

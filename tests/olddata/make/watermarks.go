@@ -19,7 +19,7 @@ func watermarks(ctx context.Context, c *client.Client) error {
 	}}
 	totals := client.DerivationSpec{
 		Topic: "shop-sales", Output: "shop-totals", StartFrom: client.Earliest, IdleTimeoutMS: api.IdleTimeoutOff,
-		Stages: []client.Stage{{Module: "aggregate", Config: json.RawMessage(`{"size":"10s"}`)}},
+		Stages: []client.Stage{{Module: "aggregate", Config: json.RawMessage(`{"size":"10s","grace":"0s"}`)}},
 	}
 	sales := client.TopicSpec{Name: "sales", Partitions: 2, Config: map[string]string{"retention.ms": "-1"}}
 	err = errors.Join(err, errorOf(c.PutModule(ctx, "rekey", rekey)), errorOf(c.CreateTopic(ctx, sales)),

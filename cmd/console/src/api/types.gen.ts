@@ -910,7 +910,7 @@ export interface DerivationSpec {
   start_from?: string;
   /** The stages in order. */
   stages: Stage[] | null;
-  /** How long the source may be quiet before stream time advances without records; -1 disables it. If absent or 0, an existing derivation keeps its value and a new one gets 30000. */
+  /** How long the source may be quiet before stream time advances without records. -1 disables it. -2 is 30000, but applies to a whole input only if the broker has set its timestamps. If absent or 0, an existing derivation keeps its value and a new one gets -2. */
   idle_timeout_ms?: Int;
 }
 

@@ -36,8 +36,8 @@ func TestDeriveCreateIsRepeatable(t *testing.T) {
 		idle    int64
 		warns   bool
 	}{
-		{"-s commands --start-from -1h", 1, 30_000, false},
-		{"-s commands --start-from -2h", 1, 30_000, false},
+		{"-s commands --start-from -1h", 1, client.IdleTimeoutAuto, false},
+		{"-s commands --start-from -2h", 1, client.IdleTimeoutAuto, false},
 		{"-s commands,on_error=pause,id=a --start-from -1h --idle-timeout 2m", 2, 120_000, false},
 		{"-s commands,on_error=pause,id=a --start-from earliest", 2, 120_000, true},
 		{"-f -", 2, 120_000, false},

@@ -38,8 +38,6 @@ type Derivations struct {
 	drains drains
 }
 
-const defaultIdleTimeout = 30 * time.Second
-
 // PutDerivation implements broker.Broker.PutDerivation.
 func (svc *Derivations) PutDerivation(ctx context.Context, name string, spec api.DerivationSpec, expected *uint64) (d *api.Derivation, created bool, err error) {
 	command, err := svc.DerivationCommand(ctx, name, spec, expected)
@@ -99,13 +97,16 @@ func (svc *Derivations) DerivationCommand(
 	if err := svc.Transforms.checkStages(ctx, trial); err != nil {
 		return command, err
 	}
+	svc.Changes.SkipLostVersions(ctx)
+	if err := svc.fillTimeDefaults(ctx, &command); err != nil {
+		return command, err
+	}
 	if command.NewTopics, err = svc.Topics.missingDeadLetterTopics(svc.Transforms.Loader.Image(), command.Topic, stages); err != nil {
 		return command, err
 	}
-	svc.Changes.SkipLostVersions(ctx)
 	// TableVersion is for transform.Plan.Named.
 	if svc.Changes.AgreeIfKnown(ctx, metadata.TableVersion) || svc.Changes.AgreeIfKnown(ctx, metadata.WatermarkVersion) {
-		command.DefaultIdleTimeoutMS = defaultIdleTimeout.Milliseconds()
+		command.DefaultIdleTimeoutMS = cmp.Or(command.DefaultIdleTimeoutMS, formerIdleTimeoutMS)
 		if command.Stateful, err = svc.statefulModules(ctx, command); err != nil {
 			return command, err
 		}

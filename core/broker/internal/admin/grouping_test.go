@@ -259,7 +259,7 @@ func TestTickIsNoRecordOutsideItsPartition(t *testing.T) {
 	s := newCounting(t)
 	brokertest.MakeTopic(t, s.Broker, "windows", 1)
 	_, _, err := s.PutDerivation(t.Context(), "windows", api.DerivationSpec{
-		Topic: "in", Output: "windows", IdleTimeoutMS: 1000, Stages: []api.Stage{{Module: "aggregate", Config: []byte(`{"size":"1s"}`)}},
+		Topic: "in", Output: "windows", IdleTimeoutMS: 1000, Stages: []api.Stage{{Module: "aggregate", Config: []byte(`{"size":"1s","grace":"0s"}`)}},
 	}, nil)
 	s.check(err)
 	keys := map[int32][]byte{}

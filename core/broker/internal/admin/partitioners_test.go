@@ -76,7 +76,7 @@ func TestAWindowFindsTheSecondPartitionerInABacklog(t *testing.T) {
 	put(1, key, 0, 1)
 	put(1, key, 2, 1)
 	_, _, err := s.PutDerivation(t.Context(), "windows", api.DerivationSpec{
-		Topic: "in", Output: "windows", IdleTimeoutMS: api.IdleTimeoutOff, Stages: []api.Stage{{Module: "aggregate", Config: []byte(`{"size":"1m"}`)}},
+		Topic: "in", Output: "windows", IdleTimeoutMS: api.IdleTimeoutOff, Stages: []api.Stage{{Module: "aggregate", Config: []byte(`{"size":"1m","grace":"0s"}`)}},
 	}, nil)
 	s.check(err)
 	if got := strings.Join(brokertest.ReadN(t, s.Broker, "windows", 0, 2), ""); !strings.Contains(got, `"count":20`) || strings.Contains(got, `"count":1`) {
@@ -105,7 +105,7 @@ func TestARecordThatAnotherPartitionHasOvertakenIsNotDiscarded(t *testing.T) {
 		s.check(err)
 	}
 	_, _, err := s.PutDerivation(t.Context(), "windows", api.DerivationSpec{
-		Topic: "in", Output: "windows", IdleTimeoutMS: api.IdleTimeoutOff, Stages: []api.Stage{{Module: "aggregate", Config: []byte(`{"size":"1m"}`)}},
+		Topic: "in", Output: "windows", IdleTimeoutMS: api.IdleTimeoutOff, Stages: []api.Stage{{Module: "aggregate", Config: []byte(`{"size":"1m","grace":"0s"}`)}},
 	}, nil)
 	s.check(err)
 	put(0, 0, 2)

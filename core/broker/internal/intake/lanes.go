@@ -100,6 +100,9 @@ func (ls *Lanes) Advance(topic metadata.TopicID, number int32, w Routed) {
 		}
 		l.transaction = *in
 	}
+	if reached.Shifted {
+		reached.Clock = streamtime.ProducerClock
+	}
 	l.Lane, l.activeAt = l.Merge(reached), time.Now()
 }
 
@@ -116,6 +119,7 @@ func (ls *Lanes) Reports(topic *metadata.Topic) (reports []streamtime.Report) {
 		}
 		l := ls.lock(t.ID, number)
 		l.followLocked(fence)
+		l.Lane = l.At(streamtime.Present())
 		reports = append(reports, streamtime.Report{
 			Partition: number, Lane: l.Lane, Quiet: max(time.Since(later(l.activeAt, l.storedAt)), 1),
 			Inflow: streamtime.Inflow{Produced: streamtime.Unknown, ProducedAgo: streamtime.Forever},

@@ -115,6 +115,8 @@ func (a *Server) dispatch(ctx context.Context, r peerRequest) ([]byte, error) {
 		return carryOut(ctx, r, a.report)
 	case peerapi.CallReportTimers:
 		return carryOut(ctx, r, a.reportTimers)
+	case peerapi.CallReportClocks:
+		return carryOut(ctx, r, a.reportClocks)
 	case peerapi.CallMeasure:
 		return carryOut(ctx, r, a.measure)
 	case peerapi.CallDescribeTiers:
@@ -257,6 +259,12 @@ func (a *Server) derivation(ctx context.Context, m *peerapi.Derivation, _ []byte
 	p := a.Derivations.Pipeline(m.ID) // last: what failed before the offsets above is in it
 	answer.Failures, answer.Stats = shape.Failures(p.Failures()), shape.Stats(p.Stats())
 	return answer, err
+}
+
+func (a *Server) reportClocks(_ context.Context, m *peerapi.Report, _ []byte) (*peerapi.ReportedClocks, error) {
+	var answer peerapi.ReportedClocks
+	answer.Partitions = a.Derivations.Reports(m.ID)
+	return &answer, nil
 }
 
 func (a *Server) reportTimers(_ context.Context, m *peerapi.Report, _ []byte) (*peerapi.ReportedTimers, error) {

@@ -127,9 +127,12 @@ type Writer struct {
 	Fresh    *reconcile.Freshness
 	Lanes    *intake.Lanes
 	Changes  *reconcile.Proposer
-	routing  *routingLocks
-	claims   *claims
-	stalls   *stalls
+	// ManualTime is that of broker.Options.
+	ManualTime bool
+
+	routing *routingLocks
+	claims  *claims
+	stalls  *stalls
 }
 
 // NewWriter completes w, whose dependencies must be set.
@@ -238,7 +241,7 @@ func (r *produceRequest) check(ctx context.Context, number int32, body []byte) (
 		r.unpacked = unpackedRequests.Get().(*record.Unpacked)
 	}
 	limits := record.DefaultLimits()
-	limits.MaxBatchBytes, limits.Timestamps = r.topic.Config.MaxMessageBytes, r.topic.Timestamps()
+	limits.MaxBatchBytes, limits.Timestamps = r.topic.Config.MaxMessageBytes, r.timestamps()
 	batches := r.few.batches[:0]
 	position, records := 0, 0
 	for data, err := range record.All(body) {
@@ -335,7 +338,7 @@ func (r *produceRequest) collect(recs []InputRecord, p *transform.Partitioner) (
 	if len(recs) == 0 {
 		return nil, errcode.New(errcode.InvalidRequest, "produce to %q: the request holds no records", r.topic.Name)
 	}
-	timestamps := r.topic.Timestamps()
+	timestamps := r.timestamps()
 	for i, rec := range recs {
 		if err := timestamps.Check(rec.Timestamp); err != nil {
 			return nil, errcode.New(errcode.InvalidTimestamp, "produce to %q: record %d: %w", r.topic.Name, i, err).With("record", i)

@@ -37,10 +37,12 @@ func (d Destinations) RemoteReports(ctx context.Context, source string, id uint6
 	var wait sync.WaitGroup
 	for broker := range brokers {
 		wait.Go(func() {
-			var answer peerapi.ReportedTimers
-			q, into := remote.Question{Call: peerapi.CallReportTimers, Message: &peerapi.Report{ID: id}}, peerapi.Message(&answer)
-			if d.Image().AgreedVersion() < metadata.FlowVersion {
+			var answer peerapi.ReportedClocks
+			q, into := remote.Question{Call: peerapi.CallReportClocks, Message: &peerapi.Report{ID: id}}, peerapi.Message(&answer)
+			if agreed := d.Image().AgreedVersion(); agreed < metadata.FlowVersion {
 				q.Call, into = peerapi.CallReport, &answer.Reported
+			} else if agreed < metadata.DefaultsVersion {
+				q.Call, into = peerapi.CallReportTimers, &answer.ReportedTimers
 			}
 			if _, err := d.Leaders.CallReachable(ctx, broker, q, into); err == nil {
 				mu.Lock()

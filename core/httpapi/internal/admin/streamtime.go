@@ -12,7 +12,7 @@ import (
 
 // TimeAdvancer is the part of a broker that advances stream time on request.
 type TimeAdvancer interface {
-	AdvanceTime(ctx context.Context, by time.Duration) error
+	AdvanceTime(ctx context.Context, by time.Duration, idle bool) error
 }
 
 // StreamTime handles the request by which a test advances stream time.
@@ -21,7 +21,7 @@ type StreamTime struct{ Broker TimeAdvancer }
 // Advance handles POST /v1/stream-time/advance.
 func (h StreamTime) Advance(c *wire.Call) error {
 	args := c.HTTP.QueryArgs()
-	if err := wire.CheckParameters(args, []string{"by_ms"}); err != nil {
+	if err := wire.CheckParameters(args, []string{"by_ms", "watermarks"}); err != nil {
 		return err
 	}
 	var by time.Duration
@@ -32,7 +32,7 @@ func (h StreamTime) Advance(c *wire.Call) error {
 		}
 		by = time.Duration(ms) * time.Millisecond
 	}
-	if err := h.Broker.AdvanceTime(c.Ctx, by); err != nil {
+	if err := h.Broker.AdvanceTime(c.Ctx, by, !args.GetBool("watermarks")); err != nil {
 		return err
 	}
 	return c.Response.NoContent()

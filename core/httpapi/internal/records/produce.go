@@ -177,6 +177,11 @@ func (h Producer) produceJSON(c *wire.Call, topic string, partition int32, body 
 	if len(in.Records) == 0 {
 		return nil, 0, errcode.New(errcode.InvalidRequest, "the body holds no records")
 	}
+	if !in.Reader.Timed {
+		for i := range in.Records {
+			in.Records[i].Attributes = record.BrokerTime
+		}
+	}
 	res, err := h.produceRecords(c, topic, in.Records)
 	return res, len(in.Records), err
 }
@@ -212,7 +217,7 @@ func (h Producer) produceRecords(c *wire.Call, topic string, recs []broker.Input
 // request's headers; as HTTP does not keep the case of header names, record headers get lower case.
 func (h Producer) produceValue(c *wire.Call, topic string, partition int32, body []byte) (*broker.ProduceResult, error) {
 	rec := broker.InputRecord{Partition: partition}
-	rec.Timestamp = h.Now().UnixMilli()
+	rec.Timestamp, rec.Attributes = h.Now().UnixMilli(), record.BrokerTime
 	rec.Value = body
 	header := &c.HTTP.Request.Header
 	key, err := valueKey(header)

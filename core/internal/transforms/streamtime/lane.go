@@ -4,10 +4,10 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
-	"time"
 
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/pipeline"
+	"github.com/wasmill/wasmill/wasm/state"
 )
 
 // maxTimestamp is the end of the year 9999.
@@ -16,19 +16,39 @@ const maxTimestamp = 253_402_300_799_999
 // Lane is the event time that a derivation or write pipeline has reached in one source partition. Times are in ms since 1970.
 type Lane struct {
 	Source  int64 // greatest timestamp read, except those in the future: a stage may exist to drop them
-	Output  int64 // greatest timestamp written
+	Output  int64 // greatest timestamp written, except those in the future
 	Shifted bool  // an output had another timestamp than its source record, so Source says nothing about later outputs
+	// Clock is that of the records that producers wrote, or ProducerClock if a stage has changed a timestamp.
+	Clock Clock
+
+	future state.Future // what Output omits; it is not stored
+}
+
+// At returns the lane with the outputs that are no longer in the future.
+func (l Lane) At(present int64) Lane {
+	if at := l.future.Take(present); at > l.Output {
+		l.Output = at
+	}
+	return l
 }
 
 // NewLane returns the lane of a partition from which nothing was read.
 func NewLane() Lane { return Lane{Source: Unknown, Output: Unknown} }
 
-const laneBytes = 2*8 + 1
+const (
+	laneBytes = 2*8 + 1
+
+	// A lane that has read records and has neither clock flag has ProducerClock. Both need metadata.DefaultsVersion.
+	flagShifted     = 1
+	flagBrokerClock = 2
+	flagNoClock     = 4
+)
 
 // Encode returns the stored form.
 func (l Lane) Encode() string {
 	b := binary.BigEndian.AppendUint64(make([]byte, 0, laneBytes), uint64(l.Source))
-	return string(append(binary.BigEndian.AppendUint64(b, uint64(l.Output)), flag(l.Shifted, 1)))
+	flags := flag(l.Shifted, flagShifted) | flag(l.Clock == BrokerClock, flagBrokerClock) | flag(l.Clock == NoClock && l.Source != Unknown, flagNoClock)
+	return string(append(binary.BigEndian.AppendUint64(b, uint64(l.Output)), flags))
 }
 
 // DecodeLane reads the result of Lane.Encode.
@@ -37,7 +57,14 @@ func DecodeLane(stored string) (Lane, error) {
 	if len(b) != laneBytes {
 		return Lane{}, fmt.Errorf("%w: a lane of %d bytes", ErrFormat, len(b))
 	}
-	return Lane{Source: int64(binary.BigEndian.Uint64(b)), Output: int64(binary.BigEndian.Uint64(b[8:])), Shifted: b[16] != 0}, nil
+	flags := b[laneBytes-1]
+	l := Lane{Source: int64(binary.BigEndian.Uint64(b)), Output: int64(binary.BigEndian.Uint64(b[8:])), Shifted: flags&flagShifted != 0}
+	if flags&flagBrokerClock != 0 {
+		l.Clock = BrokerClock
+	} else if flags&flagNoClock == 0 && l.Source != Unknown {
+		l.Clock = ProducerClock
+	}
+	return l, nil
 }
 
 // Reached returns the time before which a source in time order has no further outputs, apart from those of timers.
@@ -50,7 +77,10 @@ func (l Lane) Reached() int64 {
 
 // Merge returns the lane that has the records of both.
 func (l Lane) Merge(other Lane) Lane {
-	return Lane{Source: max(l.Source, other.Source), Output: max(l.Output, other.Output), Shifted: l.Shifted || other.Shifted}
+	return Lane{
+		Source: max(l.Source, other.Source), Output: max(l.Output, other.Output), Shifted: l.Shifted || other.Shifted,
+		Clock: max(l.Clock, other.Clock), future: l.future.Merge(other.future),
+	}
 }
 
 // Traits say what is known of the timestamps that a pipeline writes.
@@ -70,13 +100,14 @@ type Times struct {
 	Least int64
 
 	traits    Traits
+	present   int64
 	hasOutput bool
 }
 
 // NewTimes returns the times of no record, which continue a lane.
-func NewTimes(from Lane, traits Traits) Times {
+func NewTimes(from Lane, traits Traits, present int64) Times {
 	from.Shifted = (from.Shifted || traits.SetsTimestamps) && !traits.Forwards
-	return Times{Lane: from, Least: math.MaxInt64, traits: traits}
+	return Times{Lane: from.At(present), Least: math.MaxInt64, traits: traits, present: present}
 }
 
 // Timeless reports whether the time of the records is unknown, because timestamps are set and a stage has dropped them all.
@@ -84,17 +115,22 @@ func (t *Times) Timeless() bool { return t.traits.SetsTimestamps && !t.hasOutput
 
 // Observe adds the source records from index first up to end, and their outputs. With ticks, the source is a tick.
 func (t *Times) Observe(source []record.Record, result *pipeline.Result, first, end int, ticks bool) {
-	if !ticks {
-		now := time.Now().UnixMilli()
+	if !ticks && first < end {
+		t.Clock = max(t.Clock, clockOf(source[first:end]))
 		for i := first; i < end; i++ {
-			if at := source[i].Timestamp; at <= now {
+			if at := source[i].Timestamp; at <= t.present {
 				t.Source, t.Least = max(t.Source, at), min(t.Least, at)
 			}
 		}
 	}
 	add := func(e *pipeline.Emitted) {
 		if first <= e.Source && e.Source < end && (!t.traits.Joins || e.Timestamp <= maxTimestamp) {
-			t.Output, t.Least, t.hasOutput = max(t.Output, e.Timestamp), min(t.Least, e.Timestamp), true
+			if e.Timestamp > t.present {
+				t.future.Note(e.Timestamp)
+			} else {
+				t.Output = max(t.Output, e.Timestamp)
+			}
+			t.Least, t.hasOutput = min(t.Least, e.Timestamp), true
 			t.Shifted = t.Shifted || !t.traits.Forwards && (ticks || e.Timestamp != source[e.Source].Timestamp)
 		}
 	}

@@ -30,6 +30,7 @@ type Watermark struct {
 	Holder  string        // the input that determines Time
 	// Timer is the earliest one that fires without a further record. It bounds Time, and stream time on idle inputs.
 	Timer Timer
+	Clock Clock `json:",omitempty"` // of all inputs
 }
 
 // noInput is neutral in Tracker.merge.
@@ -53,6 +54,7 @@ type Upstream struct {
 	Feeders    []uint64 // derivations and pipelines that are configured to write to the source
 	OneOfMany  bool     // the derivation has further sources
 	Advances   bool     // its timers fire on a quiet source
+	Auto       bool     // they do so only with BrokerClock
 	Tail       uint64   // the step of the same derivation that reads its output; 0 for none
 
 	own bool // that step is the tracker's
@@ -79,6 +81,9 @@ type Origin struct {
 
 // Tracker computes watermarks for the source partitions of one derivation. Safe for concurrent use.
 type Tracker struct {
+	// AwaitsProducers keeps a topic from becoming idle as a whole, unless it has BrokerClock. Set it before the first call.
+	AwaitsProducers bool
+
 	graph   Graph
 	self    uint64
 	timeout time.Duration
@@ -95,6 +100,7 @@ type tracked struct {
 	expired      bool      // the next request must not reuse the last one
 	visiting     bool      // routes can form cycles
 	barriers     map[int32]*barrier
+	outages      outages
 }
 
 // NewTracker returns a tracker for the derivation with the id self. Inputs are idle once they are quiet for timeout.
@@ -156,7 +162,11 @@ func originOf(origins map[int32]Origin, number int32) Origin {
 }
 
 func producers(in Inflow, topic string) Watermark {
-	return Watermark{Time: in.Produced, Quiet: in.ProducedAgo, Holder: "producers of " + topic}
+	w := Watermark{Time: in.Produced, Quiet: in.ProducedAgo, Holder: "producers of " + topic}
+	if in.Fed && in.Produced != Unknown { // the lane cannot tell their records from derived ones
+		w.Clock = ProducerClock
+	}
+	return w
 }
 
 func (t *Tracker) merge(a, b Watermark) Watermark {
@@ -165,6 +175,7 @@ func (t *Tracker) merge(a, b Watermark) Watermark {
 		w = b
 	}
 	w.Quiet, w.Stalled, w.Timer = min(a.Quiet, b.Quiet), a.Stalled || b.Stalled, a.Timer.Earlier(b.Timer)
+	w.Clock = max(a.Clock, b.Clock)
 	return w.boundedBy(w.Timer)
 }
 
@@ -228,6 +239,14 @@ func (t *Tracker) sampleLocked(ctx context.Context, of Upstream, u *tracked) Wat
 	}
 	origins, copied := t.graph.Origins(of, t.timeout)
 	w := noInput
+	w.Clock = fed.Clock
+	for number, r := range reports {
+		w.Clock = max(w.Clock, r.Lane.Clock, producers(r.Inflow, of.Topic).Clock, origins[number].Clock)
+	}
+	of.Advances = of.Advances && (!of.Auto || w.Clock == BrokerClock)
+	if t.AwaitsProducers && w.Clock != BrokerClock {
+		u.outages.discount(reports, t.timeout/2, time.Now())
+	}
 	for number := range of.Partitions {
 		r, known := reports[number]
 		unsampled := slices.ContainsFunc(r.Inflow.Feeders, func(id uint64) bool { return !slices.Contains(feeders, id) })

@@ -32,14 +32,14 @@ func TestWindowsInAHeldClusterWaitForTheWatermarkOfALink(t *testing.T) {
 		b.link("a", a, "merged")
 		b.copy("merged", "independent")
 		b.topic("feeder", 1, "delete")
-		b.derive("feeder", "indirect", "aggregate", `{"size":"1m"}`, api.IdleTimeoutOff)
+		b.derive("feeder", "indirect", "aggregate", `{"size":"1m","grace":"0s"}`, api.IdleTimeoutOff)
 		b.copy("merged", "feeder")
 		b.want("independent", "", "", "", "", "", "")
 		if promoted {
 			_, err := broker.Links{Broker: b.Broker}.Promote(t.Context(), "a", api.LinkPromotion{Force: true})
 			kafkatest.Must(t, err)
 		}
-		b.derive("merged", "direct", "aggregate", `{"size":"1m"}`, api.IdleTimeoutOff)
+		b.derive("merged", "direct", "aggregate", `{"size":"1m","grace":"0s"}`, api.IdleTimeoutOff)
 		b.awaitReport("direct", "finalize")
 		b.awaitReport("feeder", "finalize")
 
@@ -56,7 +56,7 @@ func TestAHeldSourceReportsTheWatermarkOfItsRoutes(t *testing.T) {
 	a.put("in", 1, 1, 0, linkMinute)
 	a.put("in", 0, 1, 0, linkMinute, 2*linkMinute)
 	b.link("a", a, "merged")
-	b.derive("merged", "counts", "aggregate", `{"size":"1m"}`, api.IdleTimeoutOff)
+	b.derive("merged", "counts", "aggregate", `{"size":"1m","grace":"0s"}`, api.IdleTimeoutOff)
 	b.want("counts", `"count":2`)
 	a.put("in", 1, 1, linkMinute+1, 2*linkMinute)
 	b.want("counts", `"count":2`, `"count":3`)

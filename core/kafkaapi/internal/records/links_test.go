@@ -185,14 +185,14 @@ func TestEventTimeCrossesTwoLinks(t *testing.T) {
 	for _, s := range []*linkSite{b, c} {
 		s.copy("merged", "local")
 		s.want("local", "", "", "")
-		s.derive("local", "counts", "aggregate", `{"size":"1m"}`, api.IdleTimeoutOff)
+		s.derive("local", "counts", "aggregate", `{"size":"1m","grace":"0s"}`, api.IdleTimeoutOff)
 		s.awaitReport("counts", "writers in the link's source")
 	}
 	a.put("in", 1, 1, 0, linkMinute, 2*linkMinute)
 	b.want("counts", `"count":2`, `"count":2`)
 	c.want("counts", `"count":2`, `"count":2`)
 
-	c.derive("merged", "direct", "aggregate", `{"size":"1m"}`, api.IdleTimeoutOff)
+	c.derive("merged", "direct", "aggregate", `{"size":"1m","grace":"0s"}`, api.IdleTimeoutOff)
 	c.want("direct", `"count":2`, `"count":2`)
 }
 
@@ -203,7 +203,7 @@ func TestAWindowOnALinkedTopicFollowsNewWritersInTheSource(t *testing.T) {
 	a.topic("in", 2, "delete")
 	a.topic("merged", 1, "delete")
 	b.link("a", a, "merged")
-	b.derive("merged", "direct", "aggregate", `{"size":"1m","emit":"updates"}`, api.IdleTimeoutOff)
+	b.derive("merged", "direct", "aggregate", `{"size":"1m","grace":"0s","emit":"updates"}`, api.IdleTimeoutOff)
 	a.put("merged", 0, 1, 0)
 	b.want("direct", `"count":1`)
 	a.copy("in", "merged")
@@ -227,11 +227,11 @@ func TestAWindowCountsMergedRecordsWithoutTheSource(t *testing.T) {
 
 	_, err := broker.Connectors{Broker: b.Broker}.Alter(t.Context(), api.KindLink, "a", api.ConnectorChange{Paused: new(true)}, nil)
 	kafkatest.Must(t, err)
-	b.derive("merged", "paused", "aggregate", `{"size":"1m"}`, api.IdleTimeoutOff)
+	b.derive("merged", "paused", "aggregate", `{"size":"1m","grace":"0s"}`, api.IdleTimeoutOff)
 	b.awaitReport("paused", "link")
 	_, err = broker.Links{Broker: b.Broker}.Promote(t.Context(), "a", api.LinkPromotion{Force: true})
 	kafkatest.Must(t, err)
-	b.derive("merged", "promoted", "aggregate", `{"size":"1m"}`, api.IdleTimeoutOff)
+	b.derive("merged", "promoted", "aggregate", `{"size":"1m","grace":"0s"}`, api.IdleTimeoutOff)
 	b.want("paused", `"count":2`, `"count":2`)
 	b.want("promoted", `"count":2`, `"count":2`)
 }
@@ -259,7 +259,7 @@ func (s *linkSite) routeUnordered() {
 func TestAWindowCountsRoutedRecords(t *testing.T) {
 	t.Parallel()
 	count := func(s *linkSite) {
-		s.derive("merged", "counts", "aggregate", `{"size":"1m"}`, api.IdleTimeoutOff)
+		s.derive("merged", "counts", "aggregate", `{"size":"1m","grace":"0s"}`, api.IdleTimeoutOff)
 		s.want("counts", `"count":2`, `"count":2`)
 	}
 	t.Run("behind a link", func(t *testing.T) {

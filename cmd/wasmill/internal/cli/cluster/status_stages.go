@@ -16,6 +16,7 @@ import (
 func (h *Health) examineTransforms(ctx context.Context, c *client.Client, derivations []client.Derivation) error {
 	for _, d := range derivations {
 		h.examineDerivation(d)
+		h.examineLate(ctx, c, d)
 	}
 	views, err := c.Views(ctx)
 	if err != nil {

@@ -185,6 +185,8 @@ func (a commands) showDerivation(d *client.Derivation, starting bool) error {
 			fmt.Fprintf(w, "Idle timeout  %s\n", time.Duration(d.IdleTimeoutMS)*time.Millisecond)
 		case d.IdleTimeoutMS == client.IdleTimeoutOff:
 			fmt.Fprintln(w, "Idle timeout  off")
+		case d.IdleTimeoutMS == client.IdleTimeoutAuto:
+			fmt.Fprintln(w, "Idle timeout  auto")
 		}
 		if r := d.Repartition; r != nil {
 			place, by := fmt.Sprintf("before stage %d", r.Stage), ""
@@ -204,8 +206,24 @@ func (a commands) showDerivation(d *client.Derivation, starting bool) error {
 		if err := accountTable(w, account); err != nil {
 			return err
 		}
-		return progressTable(w, d.Progress)
+		if err := progressTable(w, d.Progress); err != nil {
+			return err
+		}
+		if d.IdleTimeoutMS < 0 && slices.ContainsFunc(d.Progress, awaitsRecords) {
+			fmt.Fprint(w, idleTimeoutAdvice)
+		}
+		return nil
 	})
+}
+
+const idleTimeoutAdvice = `
+Open windows close when every input has a later record. To let the clock close them while an input is quiet, repeat
+'wasmill derive create' with --idle-timeout 30s, or set idle_timeout_ms in the manifest. Delayed records can then be late.
+`
+
+// awaitsRecords reports whether a partition has a pending timer, and does not expect the clock to fire it.
+func awaitsRecords(p client.DerivationProgress) bool {
+	return p.WaitingFor != "" && !strings.Contains(p.WaitingFor, "idle")
 }
 
 func progressTable(w io.Writer, progress []client.DerivationProgress) error {

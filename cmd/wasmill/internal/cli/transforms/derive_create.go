@@ -59,11 +59,11 @@ func (a commands) deriveCreate() *cobra.Command {
 	fl.StringArrayVar(&f.inputs, "input", nil, "one of several source topics, as TOPIC or, for join, TOPIC:KEY such as orders:value.id (repeatable)")
 	fl.StringVarP(&f.output, "output", "o", "", "output topic for records that no stage routes elsewhere")
 	fl.StringVar(&f.startFrom, "start-from", "", "earliest (default), latest, an offset, a time, or a relative time (-1h); applies only at creation")
-	fl.StringVar(&f.idleTimeout, "idle-timeout", "", "time without records after which stream time advances, or off (default: unchanged; 30s at creation)")
+	fl.StringVar(&f.idleTimeout, "idle-timeout", "", "time without records after which the clock closes windows, auto or off (default: unchanged; auto at creation)")
 	completion.Flag(cmd, "topic", a.Names(completion.Topics))
 	completion.Flag(cmd, "output", a.Names(completion.Topics))
 	completion.Values(cmd, "start-from", client.Earliest, client.Latest)
-	completion.Values(cmd, "idle-timeout", "off")
+	completion.Values(cmd, "idle-timeout", "auto", "off")
 	return cmd
 }
 
@@ -95,10 +95,12 @@ func (f *derivationFlags) spec(cmd *cobra.Command, a commands) (spec client.Deri
 	switch timeout, err := cmdline.ParseDuration(f.idleTimeout); {
 	case f.idleTimeout == "off":
 		spec.IdleTimeoutMS = client.IdleTimeoutOff
+	case f.idleTimeout == "auto":
+		spec.IdleTimeoutMS = client.IdleTimeoutAuto
 	case err == nil && timeout >= time.Millisecond:
 		spec.IdleTimeoutMS = timeout.Milliseconds()
 	case f.idleTimeout != "":
-		return spec, false, exit.Usagef(cmd, "--idle-timeout %q is invalid; use off or a duration of at least 1ms, such as 30s", f.idleTimeout)
+		return spec, false, exit.Usagef(cmd, "--idle-timeout %q is invalid; use auto, off or a duration of at least 1ms, such as 30s", f.idleTimeout)
 	}
 	return spec, strings.HasPrefix(start, "-"), nil
 }

@@ -197,8 +197,10 @@ func (a commands) stageTable(w io.Writer, stages []client.Stage) error {
 	t := display.NewTable(table.Row{"stage", "module", "on error", "limits", "config"}, 1)
 	for i, s := range stages {
 		onError := display.OrDash(string(s.OnError))
-		if s.DeadLetterTopic != "" {
+		if s.OnError == client.OnErrorDeadLetter {
 			onError += " to " + s.DeadLetterTopic
+		} else if s.DeadLetterTopic != "" {
+			onError += "; late records to " + s.DeadLetterTopic
 		}
 		config := "-"
 		if len(s.Config) > 0 {

@@ -16,7 +16,7 @@ import (
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
-const defaultIdleTimeoutMS = 30_000
+const defaultIdleTimeoutMS = api.IdleTimeoutAuto
 
 // Derivation is a derivation. Put never restarts an existing one.
 type Derivation struct {
@@ -25,7 +25,7 @@ type Derivation struct {
 	Inputs        []Input `json:"inputs,omitempty" doc:"2 to 16 sources, in place of topic. They cannot be changed."`
 	Output        string  `json:"output" manifest:"required" doc:"The output topic. It cannot be changed."`
 	StartFrom     string  `json:"start_from,omitempty" doc:"earliest (default), latest, an offset or an RFC 3339 time. Applies only at creation."`
-	IdleTimeoutMS int64   `json:"idle_timeout_ms,omitempty" doc:"Default: 30000. -1 disables the timeout."`
+	IdleTimeoutMS int64   `json:"idle_timeout_ms,omitempty" doc:"After this time without records, the clock closes windows. -1 is off. Default: -2 (auto)."`
 	Paused        bool    `json:"paused,omitempty"`
 	Stages        Stages  `json:"stages" manifest:"required"`
 

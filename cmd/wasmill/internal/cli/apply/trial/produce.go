@@ -47,6 +47,9 @@ func (r *run) produce(ctx context.Context, index int) error {
 		if err := r.settle(ctx, cause{at: at, subject: "this record", record: line.JSONRecord}); err != nil {
 			return err
 		}
+		if err := r.followWatermarks(ctx, at); err != nil {
+			return err
+		}
 	}
 	if len(rejections) != in.Rejected {
 		r.failures.Add(r.entry.At(fmt.Sprintf("input/%d/rejected", index)), "%s rejected %d of the records, not %d",

@@ -20,12 +20,16 @@ type run struct {
 	*Test
 	layout   *layout
 	now      time.Time // the timestamp of records that have none
+	stateful bool      // a derivation has state
 	failures manifest.Problems
 
 	counts map[flow.Node]counts // as of the last step
 	losses []loss
 	timers map[flow.Node]string // what the pending timers of each derivation wait for
 }
+
+// firstTimestamp is where run.now begins. Like the time of arrival on a broker, it is later than the times in the records.
+var firstTimestamp = time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // errFailed ends a run whose failures make the remaining steps pointless.
 var errFailed = errors.New("the test failed")
@@ -35,10 +39,7 @@ var errFailed = errors.New("the test failed")
 // The whole flow processes each record before the next is produced. The results therefore do not depend on the speed of
 // the partitions, and every change in the counters of a stage belongs to one record.
 func (t *Trial) Run(ctx context.Context, test *Test) (manifest.Problems, error) {
-	r := &run{Trial: t, Test: test, now: time.Now(), counts: map[flow.Node]counts{}, timers: map[flow.Node]string{}}
-	for _, in := range test.Input { // no record is in the future
-		r.now = r.now.Add(-in.advance)
-	}
+	r := &run{Trial: t, Test: test, now: firstTimestamp, counts: map[flow.Node]counts{}, timers: map[flow.Node]string{}}
 	err := r.build(ctx)
 	if err == nil {
 		err = r.feed(ctx)

@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/manifest"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/flow"
+	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
 // settle waits until the flow has processed a step, and notes the records that its stages did not pass on.
@@ -22,6 +25,7 @@ func (r *run) settle(ctx context.Context, c cause) error {
 		if err := r.noteLosses(ctx, c, node, counts{d.Stages, d.Stats, d.Account}); err != nil {
 			return err
 		}
+		r.stateful = r.stateful || slices.ContainsFunc(d.Stages, func(s api.Stage) bool { return s.ID != "" })
 		delete(r.timers, node)
 		for _, p := range d.Progress {
 			if _, known := r.timers[node]; !known && p.WaitingFor != "" {
@@ -41,12 +45,23 @@ func (r *run) settle(ctx context.Context, c cause) error {
 	return nil
 }
 
+// followWatermarks does what a broker does between two records, so that the same records are late.
+func (r *run) followWatermarks(ctx context.Context, at manifest.Position) error {
+	if !r.stateful {
+		return nil
+	}
+	if err := (client.StreamTime{Client: r.Broker.Client}).FollowWatermarks(ctx); err != nil {
+		return err
+	}
+	return r.settle(ctx, cause{at: at, subject: "an output of a timer"})
+}
+
 func pendingTimers(d *api.Derivation, p api.DerivationProgress) string {
 	text := fmt.Sprintf("derivation %s has an open window or a pending timer in partition %d", d.Name, p.Partition)
 	if p.StreamTimeMS > 0 {
 		text += " at stream time " + time.UnixMilli(p.StreamTimeMS).UTC().Format(time.RFC3339)
 	}
-	if d.IdleTimeoutMS < 0 {
+	if d.IdleTimeoutMS == api.IdleTimeoutOff {
 		return text + "; its idle timeout is off, so it waits for " + p.WaitingFor
 	}
 	return text + `; to let time pass, add a step such as "- advance: 10m" to the input`

@@ -45,7 +45,7 @@ type Input struct {
 	ValueSubject string `json:"value_subject" doc:"Encodes the values. Default: the subject that the topic requires."`
 	Raw          bool   `json:"raw" doc:"Do not encode with the subjects that the topic requires."`
 	Rejected     int    `json:"rejected" doc:"How many of the records must be rejected."`
-	Advance      string `json:"advance" doc:"Instead of records: the time that passes after the idle timeout, such as 10m."`
+	Advance      string `json:"advance" doc:"Instead of records: the event time that passes in all inputs, such as 10m."`
 
 	advance time.Duration
 }

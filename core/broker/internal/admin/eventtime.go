@@ -1,0 +1,23 @@
+package admin
+
+import (
+	"context"
+
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/wasm/abi"
+)
+
+// formerIdleTimeoutMS stands for metadata.IdleTimeoutAuto in a cluster that is held below metadata.DefaultsVersion.
+const formerIdleTimeoutMS = 30_000
+
+// fillTimeDefaults completes the idle timeout of a derivation, and the grace periods and dead-letter topics of its windows and joins.
+func (svc *Derivations) fillTimeDefaults(ctx context.Context, c *metadata.PutDerivation) error {
+	if !svc.Changes.AgreeIfKnown(ctx, metadata.DefaultsVersion) {
+		if c.IdleTimeoutMS == metadata.IdleTimeoutAuto {
+			c.IdleTimeoutMS = formerIdleTimeoutMS
+		}
+		return nil
+	}
+	c.DefaultIdleTimeoutMS = metadata.IdleTimeoutAuto
+	return svc.Transforms.Loader.FillTimeDefaults(ctx, c.Topic, c.Stages, metadata.DefaultDeadLetterTopic(abi.PlaceDerivation, c.Name))
+}
