@@ -96,6 +96,8 @@ type Broker struct {
 	Certificates []Certificate `json:"certificates,omitempty"`
 	// The topics whose max.compaction.lag.ms the broker has missed, by name.
 	OverdueErasures []OverdueErasure `json:"overdue_erasures,omitempty"`
+	// The readers that hold back compaction or have lost records, in the partitions that the broker leads.
+	LaggingReaders []LaggingReader `json:"lagging_readers,omitempty"`
 	// Local size of the broker's replicas. Records that are only in the tier store do not count.
 	SizeBytes int64 `json:"size_bytes,omitempty"`
 	// The broker is in maintenance mode: it leads only where no other broker can.
@@ -114,6 +116,31 @@ type MaintenanceStatus struct {
 	DependentTopics []string `json:"dependent_topics,omitempty"`
 	// The metadata has no available majority without the broker.
 	MetadataDepends bool `json:"metadata_depends,omitempty"`
+}
+
+// LaggingReader is a derivation, sink or queue that is too far behind in a topic.
+type LaggingReader struct {
+	Kind  string `json:"kind"` // derivation, sink or queue.
+	Name  string `json:"name"`
+	Topic string `json:"topic"`
+	// Offsets that retention or a purge has deleted ahead of a paused derivation. Its account gets them when it resumes.
+	Missed int64 `json:"missed,omitempty"`
+	// When the oldest record that compaction keeps for the reader was written. Absent if the topic is not compacted.
+	HeldSince time.Time `json:"held_since,omitzero"`
+}
+
+// AddTo adds the findings of further partitions to a list that has one entry for each reader and topic.
+func (r LaggingReader) AddTo(list []LaggingReader) []LaggingReader {
+	for i := range list {
+		if same := &list[i]; same.Kind == r.Kind && same.Name == r.Name && same.Topic == r.Topic {
+			same.Missed += r.Missed
+			if same.HeldSince.IsZero() || !r.HeldSince.IsZero() && r.HeldSince.Before(same.HeldSince) {
+				same.HeldSince = r.HeldSince
+			}
+			return list
+		}
+	}
+	return append(list, r)
 }
 
 // OverdueErasure is a topic whose files on a broker may hold values that its deadline should have erased.

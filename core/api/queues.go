@@ -1,5 +1,7 @@
 package api
 
+import "time"
+
 // QueueSpec creates a work queue or replaces its settings: the body of PUT /v1/queues/{queue}.
 type QueueSpec struct {
 	Topic string `json:"topic"` // A topic or a view. It cannot be changed.
@@ -34,8 +36,13 @@ type Queue struct {
 	DueHeader string `json:"due_header,omitempty"`
 	// With due_header: how far a due time may be after the record's timestamp. It follows from the topic's retention.
 	MaxDelayMS int64 `json:"max_delay_ms,omitempty"`
-	// Delayed jobs that retention or a purge deleted while they waited, since the queue was created.
+	// Unfinished jobs that retention or a purge deleted, since the queue was created. Unread ones are counted by their
+	// offsets, gaps included.
 	DeletedJobs int64 `json:"deleted_jobs,omitempty"`
+	// Dead jobs that were discarded because there was no dead-letter topic, since the queue was created.
+	DiscardedJobs int64 `json:"discarded_jobs,omitempty"`
+	// When a job was last deleted or discarded. Set for 24 hours, or until the queue's settings are stored again.
+	RecentLossAt time.Time `json:"recent_loss_at,omitzero"`
 	// The Kafka share group that owns the queue. Such a queue can only be described.
 	ShareGroup string `json:"share_group,omitempty"`
 }

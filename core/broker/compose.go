@@ -34,6 +34,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/tables"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/derive"
+	"github.com/wasmill/wasmill/core/dispatch"
 	"github.com/wasmill/wasmill/core/internal/coordination/statebudget"
 	"github.com/wasmill/wasmill/core/internal/lookup"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
@@ -165,14 +166,18 @@ func (a *assembly) composeReconciler(to produce.Destinations, shares *catalog.Gu
 
 func (a *assembly) composeMaintenance() {
 	o := a.opts
+	readers := &maintenance.Readers{
+		Catalog: a.catalog, Image: a.meta.Image, Every: o.MaintainEvery, Logger: a.logger,
+		Queues: func(ctx context.Context) ([]dispatch.View, error) { return a.queues.Views(ctx) }, // a.queues is set later
+	}
 	a.compaction = maintenance.NewCompaction(&maintenance.Compaction{
 		Catalog: a.catalog, Changes: a.changes, TableBytes: o.CompactTableBytes, Rate: o.CompactRate,
-		Observer: o.Observer, Logger: a.logger, Lifetime: a.ctx,
+		Observer: o.Observer, Logger: a.logger, Lifetime: a.ctx, Readers: readers,
 		Holds: func(topic, origin string) bool { return derivestate.HoldsCompaction(a.meta.Image(), topic, origin) },
 	})
 	a.maintenance = &maintenance.Maintenance{
 		Catalog: a.catalog, Rolled: a.opener.Rolled, Every: o.MaintainEvery, Logger: a.logger, Lifetime: a.ctx,
-		Space: a.space, Journal: a.journal, Fresh: a.fresh,
+		Space: a.space, Journal: a.journal, Fresh: a.fresh, Readers: readers,
 		Deadlines: &maintenance.Deadlines{
 			Catalog: a.catalog, Every: o.MaintainEvery, Logger: a.logger,
 			Reads: func(topic, origin string) bool { return derivestate.Reads(a.meta.Image(), topic, origin) },
@@ -316,7 +321,7 @@ func (a *assembly) composeCluster() {
 		Catalog: a.catalog, Fresh: a.fresh, Changes: a.changes, Modules: a.modules, Repairer: a.repairer,
 		Succession: a.succession, Mover: mover, Elector: a.elector, Balancer: balancer, Logger: a.logger,
 		Tasks: &a.tasks, Lifetime: a.ctx, Deadlines: a.maintenance.Deadlines, Topics: a.topics,
-		CheckKeys: a.security.secrets.CheckKeys,
+		CheckKeys: a.security.secrets.CheckKeys, Readers: a.maintenance.Readers,
 	}
 	balancer.Usage = a.cluster.Usage
 	a.locator = &cluster.Locator{

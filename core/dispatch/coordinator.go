@@ -43,6 +43,7 @@ type Visit func(p queue.Place, r *record.Record, fetched int64) bool
 type Read struct {
 	queue.Scan
 	Truncated bool // the log has lost records: it ends at To, before From
+	Deleted   bool // retention or a purge has deleted the records before To
 	More      bool // the range has committed records after To
 	// LeaderEpoch, unless 0, is the epoch under which the queue's position, or To if Truncated, was found valid.
 	LeaderEpoch int32

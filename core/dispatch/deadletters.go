@@ -70,9 +70,13 @@ func (c *Coordinator) archiveDead(ctx context.Context, name string) (more bool, 
 		writing.Go(func() { failures[i] = c.writeLetter(ctx, config, letters[i]) })
 	}
 	writing.Wait()
-	err = c.update(name, func(q *queue.Queue, _ int64) {
+	err = c.update(name, func(q *queue.Queue, now int64) {
 		for i := range letters {
-			if failures[i] == nil && q.Source.ID == s.queue.Source.ID {
+			switch {
+			case failures[i] != nil || q.Source.ID != s.queue.Source.ID:
+			case config.DeadLetterTopic == "":
+				q.Discard(letters[i].Place, now)
+			default:
 				q.Archive(letters[i].Place)
 			}
 		}

@@ -106,8 +106,9 @@ type View struct {
 	TopicID  uint64       `json:"topic_id,omitempty"` // older brokers omit it
 	Delays   queue.Delays `json:"delays,omitzero"`
 	// TimersFull means that the queue cannot read past another delayed record.
-	TimersFull bool        `json:"timers_full,omitempty"`
-	Stall      queue.Stall `json:"stall,omitzero"`
+	TimersFull bool         `json:"timers_full,omitempty"`
+	Stall      queue.Stall  `json:"stall,omitzero"`
+	Losses     queue.Losses `json:"losses,omitzero"`
 }
 
 // Serve carries out a request. Its errors are *errcode.Error; NOT_LEADER_OR_FOLLOWER says that another broker coordinates the queue.
@@ -142,6 +143,7 @@ func (c *Coordinator) view(name string, q *queue.Queue) View {
 	v := View{
 		Name: name, Config: q.Config, Progress: q.Progress(now), Settled: q.Settled(), TopicID: q.Source.ID,
 		Stall: q.Stall(), Delays: q.Delays(now), TimersFull: q.DueHeader != "" && !admitsTimers(c.state, q.Timers(), 1),
+		Losses: q.Losses(),
 	}
 	if _, err := c.bindings.BoundSource(q); err != nil {
 		v.Detached = errcode.From(err).Detail
@@ -171,7 +173,10 @@ func (c *Coordinator) put(r *Request) (*Answer, error) {
 			return nil, errcode.New(errcode.InvalidRequest, "queue %q has delayed jobs, so its due header cannot be changed or removed; "+
 				"set due_header to %q, wait until the jobs are due, or delete the queue", r.Queue, q.DueHeader)
 		}
-		q.Follow(r.Source) // the request was authorized for this source
+		q.Follow(r.Source)                                                  // the request was authorized for this source
+		if q.ShareGroup == "" || r.Config.ShareRevision > q.ShareRevision { // brokers repeat a share group's settings
+			q.AcceptLosses()
+		}
 		if r.Config.ShareRevision >= q.ShareRevision {
 			q.Configure(r.Config, time.Now().UnixMilli())
 		}

@@ -242,9 +242,12 @@ func (s *selection) observe(q *queue.Queue, now int64) bool {
 	}
 	for _, r := range s.reads {
 		q.SetLeaderEpoch(r.Partition, r.LeaderEpoch)
-		if r.Truncated {
-			q.Truncate(queue.Place{Partition: r.Partition, Offset: r.To})
-		} else {
+		switch end := (queue.Place{Partition: r.Partition, Offset: r.To}); {
+		case r.Truncated:
+			q.Truncate(end)
+		case r.Deleted:
+			q.Lose(end, now)
+		default:
 			q.Observe(r.Scan, now)
 		}
 	}

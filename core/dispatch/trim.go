@@ -13,14 +13,15 @@ import (
 type Retention interface {
 	// LogStarts returns the known log start offsets of a queue's topic, or nothing if that topic is not q.Source.
 	LogStarts(ctx context.Context, q *queue.Queue) []queue.Place
-	// Removed reports that a number of pending records before logStart left a queue unfinished.
+	// Removed reports that a number of records before logStart left a queue unfinished.
 	Removed(name string, logStart queue.Place, records int64)
 }
 
 // trimTimeout bounds how long unreachable leaders delay dead letters.
 const trimTimeout = time.Second
 
-// trim removes pending records that retention or a purge has deleted, so that they do not count against max_pending.
+// trim counts the unfinished records that retention or a purge has deleted, also while no consumer reads. It removes
+// them, so that they do not count against max_pending.
 func (c *Coordinator) trim() error {
 	retention, ok := c.topics.(Retention)
 	if !ok {
@@ -31,7 +32,7 @@ func (c *Coordinator) trim() error {
 	var failures []error
 	logStarts := map[uint64][]queue.Place{} // by topic id
 	for name, q := range c.all() {
-		if !q.HasPending() || ctx.Err() != nil {
+		if ctx.Err() != nil {
 			continue
 		}
 		topic := q.Source.ID
@@ -39,7 +40,7 @@ func (c *Coordinator) trim() error {
 			logStarts[topic] = retention.LogStarts(ctx, q)
 		}
 		for _, start := range logStarts[topic] {
-			if q.PendingBefore(start) > 0 {
+			if q.UnfinishedBefore(start) > 0 {
 				failures = append(failures, c.trimPartition(retention, name, topic, start))
 			}
 		}
@@ -49,10 +50,9 @@ func (c *Coordinator) trim() error {
 
 func (c *Coordinator) trimPartition(retention Retention, name string, topic uint64, start queue.Place) error {
 	var removed int64
-	err := c.update(name, func(q *queue.Queue, _ int64) {
+	err := c.update(name, func(q *queue.Queue, now int64) {
 		if q.Source.ID == topic {
-			removed = q.PendingBefore(start)
-			q.Trim(start)
+			removed = q.Lose(start, now)
 		}
 	})
 	if err == nil && removed > 0 {

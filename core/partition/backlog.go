@@ -50,6 +50,22 @@ func BacklogOf(p *Partition, reads func(origin string) bool) (b Backlog, err err
 	return Backlog{Since: first.AppendedAt, Obstacle: p.machine.obstacleBefore(first.SegmentEnd, reads)}, err
 }
 
+// SavedOffset returns the next offset of an origin's position. Unlike Position, it also works on a follower.
+func SavedOffset(p *Partition, origin string) (next int64, found bool) {
+	saved, found := p.machine.position(origin)
+	return saved.Next, found
+}
+
+// WaitingSince returns when the first record at or after an offset was appended; zero if there is none.
+func WaitingSince(p *Partition, offset int64) (time.Time, error) {
+	if _, entered := p.life.enter(); !entered {
+		return time.Time{}, nil
+	}
+	defer p.life.work.Done()
+	first, err := log.FirstRetained(p.log, max(offset, p.Bounds().LogStart))
+	return first.AppendedAt, err
+}
+
 // obstacleBefore returns what keeps the records before an offset from being compacted.
 func (m *machine) obstacleBefore(end int64, reads func(origin string) bool) Obstacle {
 	m.stateMu.RLock()

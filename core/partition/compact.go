@@ -22,6 +22,9 @@ type Compaction struct {
 	MayErase func() bool
 	// Holds reports whether the records from an origin's position on must stay. nil means false.
 	Holds func(origin string) bool
+	// Unread returns the first offset that a reader has yet to read. Compaction stops there, unless Config.CompactWithin has
+	// passed or purged records are overdue. The tombstones from there on always stay. nil means that there is no reader.
+	Unread func() int64
 	// MinTombstoneAge keeps tombstones for longer than the partition's configuration does.
 	MinTombstoneAge time.Duration
 	// TombstonesDue is called if tombstones remain that have expired by the configuration. It may be nil.
@@ -74,16 +77,26 @@ func (m *maintainer) Compact(o Compaction) (log.Compacted, error) {
 	if m.machine.abortedCount() >= crowdedAborted {
 		dirtyRatio = 0
 	}
+	held, unread := m.machine.heldFrom(o.Holds), int64(math.MaxInt64)
+	if compact && o.Unread != nil {
+		unread = o.Unread()
+	}
+	if !erase && unread < held && !m.pastDeadline(c.CompactWithin, time.UnixMilli(aged)) {
+		held = unread
+	}
 	options := log.Compaction{
 		SafeIndex: index, DirtyRatio: dirtyRatio, MinAge: c.CompactAfter, TombstoneAge: max(c.TombstoneAge, o.MinTombstoneAge),
-		MaxAge: c.CompactWithin, Now: time.UnixMilli(aged), TableBytes: o.TableBytes, KeepsTombstone: o.KeepsTombstone,
+		MaxAge: c.CompactWithin, Now: time.UnixMilli(aged), TableBytes: o.TableBytes,
+		KeepsTombstone: func(offset int64) bool {
+			return offset >= unread || o.KeepsTombstone != nil && o.KeepsTombstone(offset)
+		},
 		Work: func(bytes int) error {
 			if m.life.now() != serving {
 				return errEnding
 			}
 			return o.Work(bytes)
 		},
-		Replace: m.replica.Trim, Transactions: heldOutcomes{m.machine.outcomesNow(), m.machine.heldFrom(o.Holds)},
+		Replace: m.replica.Trim, Transactions: heldOutcomes{m.machine.outcomesNow(), held},
 	}
 	var done log.Compacted
 	var err error
@@ -104,6 +117,15 @@ func (m *maintainer) Compact(o Compaction) (log.Compacted, error) {
 		return done, fmt.Errorf("compact %s: %w", m.name, err)
 	}
 	return done, nil
+}
+
+// pastDeadline reports whether a record has waited for compaction for a deadline, or for an unknown time. 0 is no deadline.
+func (m *maintainer) pastDeadline(deadline time.Duration, now time.Time) bool {
+	if deadline == 0 {
+		return false
+	}
+	first, err := log.FirstUncompacted(m.log)
+	return err != nil || now.Sub(first.AppendedAt) >= deadline
 }
 
 // CleanEnd is log.CleanEnd for a replica. It outlasts a change of the cleanup policy.

@@ -155,7 +155,7 @@ type Delays struct {
 
 // Delays returns the summary for all partitions.
 func (q *Queue) Delays(now int64) Delays {
-	d := Delays{Deleted: q.deleted}
+	d := Delays{Deleted: q.losses.Deleted}
 	for partition := range q.Source.Partitions {
 		_, waiting := q.delayed.countDue(partition, now)
 		_, invalid := q.invalid.countDue(partition, q.revision)

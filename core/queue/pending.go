@@ -46,13 +46,16 @@ func (q *Queue) PendingBefore(p Place) (n int64) {
 	return n
 }
 
-// Trim forgets the pending records and timers before a partition's log start offset, whatever their state.
+// Trim forgets the records before a partition's log start offset, whatever their state, and counts the unfinished ones.
 func (q *Queue) Trim(logStart Place) {
-	before := Range{logStart.Partition, 0, logStart.Offset}
+	q.losses.Deleted += q.UnfinishedBefore(logStart)
+	if q.next[logStart.Partition] < logStart.Offset {
+		q.next[logStart.Partition] = logStart.Offset
+		delete(q.epochs, logStart.Partition) // it described records that are gone
+	}
 	for _, set := range []*timers{&q.delayed, &q.invalid} {
-		if n := set.countIn(before); n > 0 {
+		if before := (Range{logStart.Partition, 0, logStart.Offset}); set.countIn(before) > 0 {
 			set.cut(before)
-			q.deleted += n
 		}
 	}
 	first, _ := q.pending.search(Place{logStart.Partition, 0})

@@ -46,7 +46,7 @@ type Queue struct {
 	// revision at which they are read again.
 	invalid  timers
 	revision int64 // rises when the settings or the view change while there are invalid records
-	deleted  int64 // see Delays
+	losses   Losses
 }
 
 // New makes a queue that begins at the offsets in start, by partition, and at the beginning of all other partitions.
@@ -63,7 +63,7 @@ func (q *Queue) Clone() *Queue {
 	return &Queue{
 		Config: q.Config, Source: q.Source,
 		next: maps.Clone(q.next), epochs: maps.Clone(q.epochs), pending: slices.Clone(q.pending),
-		delayed: slices.Clone(q.delayed), invalid: slices.Clone(q.invalid), revision: q.revision, deleted: q.deleted,
+		delayed: slices.Clone(q.delayed), invalid: slices.Clone(q.invalid), revision: q.revision, losses: q.losses,
 	}
 }
 

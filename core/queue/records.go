@@ -31,7 +31,7 @@ type queueValue struct {
 	Source   Source          `json:"source"`
 	Epochs   map[int32]int32 `json:"leader_epochs,omitempty"`
 	Revision int64           `json:"revision,omitempty"`
-	Deleted  int64           `json:"deleted_jobs,omitempty"`
+	Losses
 }
 
 // The last parts of the keys of chunks.
@@ -65,8 +65,8 @@ func Changes(name string, from, to *Queue) (out []Record) {
 		from = &Queue{}
 	}
 	if from.Config != to.Config || from.Source != to.Source || !maps.Equal(from.epochs, to.epochs) ||
-		from.revision != to.revision || from.deleted != to.deleted {
-		put(queueValue{to.Config, to.Source, to.epochs, to.revision, to.deleted})
+		from.revision != to.revision || from.losses != to.losses {
+		put(queueValue{to.Config, to.Source, to.epochs, to.revision, to.losses})
 	}
 	for _, partition := range differing(from.next, to.next) {
 		put(to.next[partition], int64(partition))
@@ -156,7 +156,7 @@ func (q *Queue) restore(key []string, value []byte) error {
 	if len(key) == 0 {
 		var v queueValue
 		err := json.Unmarshal(value, &v)
-		q.Config, q.Source, q.epochs, q.revision, q.deleted = v.Config, v.Source, v.Epochs, v.Revision, v.Deleted
+		q.Config, q.Source, q.epochs, q.revision, q.losses = v.Config, v.Source, v.Epochs, v.Revision, v.Losses
 		return err
 	}
 	partition, err := strconv.ParseUint(key[0], 10, 31)

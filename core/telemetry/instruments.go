@@ -53,9 +53,9 @@ type instruments struct {
 
 	logStart, highWatermark, size, failed gauge
 
-	derivationLag, derivationFailing, derivationPaused gauge
-	groupMembers, groupLag, queueBacklog               gauge
-	comparedRecords, queueDeletedJobs                  counter
+	derivationLag, derivationFailing, derivationPaused    gauge
+	groupMembers, groupLag, queueBacklog                  gauge
+	comparedRecords, queueDeletedJobs, queueDiscardedJobs counter
 
 	transformRecords, transformDiscarded  counter
 	transformDiscarding, derivationHalted gauge

@@ -70,7 +70,7 @@ func observe(t testing.TB, tel *Telemetry) {
 	Backups{tel}.Register(func() time.Time { return time.Now().Add(-time.Hour) })
 	tel.RegisterQueues(func() []api.Queue {
 		backlog := api.QueueBacklog{Available: 4, Leased: 3, Delayed: 2, Dead: 1}
-		return []api.Queue{{Name: "mailer", Backlog: backlog, DueHeader: "deliver-at", DeletedJobs: 5}}
+		return []api.Queue{{Name: "mailer", Backlog: backlog, DueHeader: "deliver-at", DeletedJobs: 5, DiscardedJobs: 6}}
 	})
 	tel.RegisterCluster(func() broker.ClusterFigures {
 		return broker.ClusterFigures{Unreachable: 1, UnderReplicated: 2, Leaderless: 3, Failing: 4, OverdueErasures: 5, PeerCalls: 6,

@@ -89,7 +89,12 @@ export default function QueuePage() {
             {queue.problem && <Notice tone="warning">{queue.problem}</Notice>}
             {queue.deleted_jobs && (
               <Notice tone="warning">
-                Retention or a purge has deleted {plural(queue.deleted_jobs, "delayed job")}.
+                Retention or a purge has deleted {plural(queue.deleted_jobs, "unfinished job")}.
+              </Notice>
+            )}
+            {queue.discarded_jobs && (
+              <Notice tone="warning">
+                The queue has discarded {plural(queue.discarded_jobs, "dead job")} without a dead letter.
               </Notice>
             )}
             <Stats>

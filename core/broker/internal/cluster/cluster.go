@@ -44,6 +44,7 @@ type Service struct {
 	Topics     *admin.Topics
 	Repairer   *maintenance.Repairer
 	Deadlines  *maintenance.Deadlines
+	Readers    *maintenance.Readers
 	Space      *disk.Space
 	Succession *Succession
 	Mover      *reassign.Mover

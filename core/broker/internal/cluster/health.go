@@ -26,6 +26,7 @@ func (svc *Service) addHealth(info *api.Broker) {
 	info.Fenced, info.CatchingUp = held.Check() != nil, max(int(svc.catchUp.behind.Load()), svc.awaitingLog())
 	info.MetadataVersion, info.MetadataLagMS = svc.Meta.Image().Version(), held.Age().Milliseconds()
 	info.Copied, info.OverdueErasures = svc.Original() != nil, svc.Deadlines.Overdue()
+	info.LaggingReaders = svc.Readers.Lagging()
 	if err := svc.TierProblem(); err != nil {
 		info.TierError = err.Error()
 	}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
@@ -28,6 +29,9 @@ const (
 	defaultPending, maxPending             = 10_000, 100_000
 	maxReceipts                            = 1000 // of one receive, and of one settlement
 )
+
+// lossProblemAge is how long lost records are reported as a problem.
+const lossProblemAge = 24 * time.Hour
 
 // Queues are the coordinators of work queues.
 type Queues struct {
@@ -275,6 +279,10 @@ func (svc *Queues) queueShapes(ctx context.Context, views []dispatch.View) []api
 		topic := sourceIn(svc.Meta.Image(), v.Topic)
 		q.Problem = cmp.Or(svc.queueProblem(&v), svc.stallProblem(&v), delayProblem(topic, &v))
 		q.DueHeader, q.DeletedJobs, q.ShareGroup = v.DueHeader, v.Delays.Deleted, v.ShareGroup
+		q.DiscardedJobs = v.Losses.Discarded
+		if at := time.UnixMilli(v.Losses.LastAt); time.Since(at) < lossProblemAge {
+			q.RecentLossAt = at.UTC()
+		}
 		if v.DueHeader != "" && v.Detached == "" {
 			q.MaxDelayMS = maxDelayIn(topic).Milliseconds()
 		}

@@ -88,10 +88,7 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 		case fetch.EpochOf(p).LeaderEpoch > q.Position(p.Partition).LeaderEpoch && (p.Err == nil || fetch.IsOutOfRange(p)):
 			t.validate(ctx, q, fetch.EpochOf(p).LeaderEpoch, r)
 		case fetch.IsOutOfRange(p) && asked.From < p.LogStartOffset:
-			r.To = min(asked.To, p.LogStartOffset)
-			if asked.From > 0 {
-				t.Logger.Warn("retention deleted records before a queue read them", "topic", p.Topic, "partition", p.Partition, "from", r.From, "to", r.To)
-			}
+			r.To, r.Deleted = min(asked.To, p.LogStartOffset), true
 		case fetch.IsOutOfRange(p):
 			t.rewind(ctx, q, position.Position{Topic: q.Topic, Partition: r.Partition, Offset: r.From}, r)
 		case p.Err != nil && !fetch.IsDeleted(*p):
@@ -150,7 +147,7 @@ func (t queueTopics) LogStarts(ctx context.Context, q *queue.Queue) []queue.Plac
 
 // Removed implements dispatch.Retention.
 func (t queueTopics) Removed(name string, logStart queue.Place, records int64) {
-	t.Logger.Warn("retention or a purge deleted pending records of a queue",
+	t.Logger.Warn("retention or a purge deleted unfinished records of a queue",
 		"queue", name, "partition", logStart.Partition, "log_start_offset", logStart.Offset, "records", records)
 }
 

@@ -5,9 +5,9 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
-// HoldsCompaction reports whether compaction of a topic must stop at the position of an origin. After a crash, a
-// stateful derivation repeats the records from there on; without one of them, its state would not match its output.
-// A paused derivation has written its checkpoint, and may stay paused for any time.
+// HoldsCompaction reports whether compaction of a topic must stop at the position of an origin, even past its deadline.
+// After a crash, a stateful derivation repeats the records from there on; without one of them, its state would not match
+// its output. A paused derivation has written its checkpoint.
 func HoldsCompaction(image *metadata.Image, topic, origin string) bool {
 	id, _ := derive.DerivationOf(origin)
 	return Reads(image, topic, origin) && !image.DerivationByID(id).Paused && image.Topic(topicOf(id)) != nil

@@ -25,6 +25,7 @@ type Compaction struct {
 	due     chan struct{} // has an element when maintenance has run since
 	Changes *reconcile.Proposer
 	Holds   func(topic, origin string) bool // see partition.Compaction; may be nil
+	Readers *Readers
 	// Tombstones is lookup.Manager.Tombstones.
 	Tombstones func(topic *metadata.Topic, partition int32) lookup.Tombstones
 	TableBytes int64
@@ -61,22 +62,23 @@ func (c *Compaction) Run() {
 			return
 		case <-c.due:
 		}
+		unread := c.Readers.unread(c.Lifetime)
 		for s := range c.Catalog.States {
 			for number, p := range s.Replicas {
-				c.partition(s.Name, p, c.Tombstones(s.Meta, number))
+				c.partition(s.Name, p, c.Tombstones(s.Meta, number), func() int64 { return unread(s.Meta, number, p) })
 			}
 		}
 	}
 }
 
-func (c *Compaction) partition(topic string, p *partition.Partition, tombstones lookup.Tombstones) {
+func (c *Compaction) partition(topic string, p *partition.Partition, tombstones lookup.Tombstones, unread func() int64) {
 	start := time.Now()
 	done, err := p.Compact(partition.Compaction{
 		TableBytes: c.TableBytes, Work: func(bytes int) error { return c.pace.wait(c.Lifetime, bytes) },
 		MayForgetAborted: func() bool { return c.Changes.AgreeIfKnown(c.Lifetime, forgetAbortedVersion) },
 		MayErase:         func() bool { return c.Changes.AgreeIfKnown(c.Lifetime, compactedVersion) },
 		Holds:            func(origin string) bool { return c.Holds != nil && c.Holds(topic, origin) },
-		MinTombstoneAge:  tombstones.MinAge, KeepsTombstone: tombstones.Keeps, TombstonesDue: tombstones.Due,
+		MinTombstoneAge:  tombstones.MinAge, KeepsTombstone: tombstones.Keeps, TombstonesDue: tombstones.Due, Unread: unread,
 	})
 	if err != nil && c.Lifetime.Err() == nil {
 		c.Logger.Warn("compaction failed; progress is kept and maintenance will retry", "partition", p.Name(), "error", err)

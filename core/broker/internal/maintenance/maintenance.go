@@ -20,6 +20,7 @@ type Maintenance struct {
 	Fresh     *reconcile.Freshness
 	Every     time.Duration
 	Deadlines *Deadlines
+	Readers   *Readers
 	Logger    *slog.Logger
 	Done      func()          // partitions were maintained: compaction may be due
 	Lifetime  context.Context // of the broker
@@ -43,6 +44,7 @@ func (m *Maintenance) Run() {
 		if all {
 			m.erase()
 			m.Deadlines.Check(time.Now())
+			m.Readers.Check(time.Now())
 		}
 		m.Done()
 	}

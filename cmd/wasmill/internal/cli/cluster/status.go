@@ -72,11 +72,12 @@ func (a commands) statusCommand() *cobra.Command {
 		Short: "Show the health of brokers, partitions and transforms",
 		Long: `Show the health of brokers, partitions and transforms. The exit code is 1 if there are problems.
 
-A pipeline, view or derivation that discards records is a problem for 24 hours, or until the loss is
+A pipeline, view, derivation or queue that discards records is a problem for 24 hours, or until the loss is
 acknowledged.
 A derivation that has paused itself is a problem until it is resumed or changed.
 A link, sink or source is a problem while it is failing or halted, or has a warning.
 A queue is a problem while its view or its dead letters stop it, or its delayed jobs are at risk.
+A derivation, sink or queue is a problem while it holds back compaction for longer than delete.retention.ms.
 A topic is a problem while its max.compaction.lag.ms is missed.
 A certificate is a problem from 14 days before its expiry, or in the last quarter of a shorter lifetime.`,
 		Example: "  wasmill status\n  wasmill status --skip-transforms\n  wasmill status --json | jq '.problems[]'",
@@ -134,6 +135,7 @@ func examine(ctx context.Context, c *client.Client, skipTransforms bool) (*Healt
 		return h, err
 	}
 	h.examineQueues(ctx, c)
+	h.examineReaders(cluster.Brokers)
 	return h, h.examineConnectors(ctx, c)
 }
 

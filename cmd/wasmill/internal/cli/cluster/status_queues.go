@@ -2,8 +2,10 @@ package cluster
 
 import (
 	"context"
+	"strings"
 	"time"
 
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -20,5 +22,28 @@ func (h *Health) examineQueues(ctx context.Context, c *client.Client) {
 		if q.Problem != "" {
 			h.add("queue", q.Name, q.Problem)
 		}
+		if !q.RecentLossAt.IsZero() {
+			h.Problems = append(h.Problems, lostJobs(q))
+		}
+	}
+}
+
+func lostJobs(q client.Queue) problem {
+	deadLetters, accept := "Set a dead-letter topic.", "Setting the queue again accepts the loss."
+	if q.ShareGroup != "" {
+		deadLetters = "Set errors.deadletterqueue.topic.name for the share group."
+		accept = "A change of the group's settings accepts the loss."
+	}
+	var losses, remedies []string
+	if q.DeletedJobs > 0 {
+		losses = append(losses, "retention or a purge has deleted "+display.Plural(q.DeletedJobs, "unfinished job"))
+		remedies = append(remedies, "Run more workers, or raise the topic's retention.")
+	}
+	if q.DiscardedJobs > 0 {
+		losses = append(losses, "it has discarded "+display.Plural(q.DiscardedJobs, "dead job"))
+		remedies = append(remedies, deadLetters)
+	}
+	return problem{
+		What: "queue", Name: q.Name, Error: strings.Join(losses, ", and "), Remedy: strings.Join(append(remedies, accept), " "),
 	}
 }

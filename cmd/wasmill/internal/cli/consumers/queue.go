@@ -142,7 +142,10 @@ func (a commands) showQueue(q *client.Queue, err error) error {
 				display.EscapeControls(q.DueHeader), time.Duration(q.MaxDelayMS)*time.Millisecond)
 		}
 		if q.DeletedJobs > 0 {
-			fmt.Fprintf(w, "Deleted       %s, by retention or a purge\n", display.Plural(q.DeletedJobs, "delayed job"))
+			fmt.Fprintf(w, "Deleted       %s, by retention or a purge\n", display.Plural(q.DeletedJobs, "job"))
+		}
+		if q.DiscardedJobs > 0 {
+			fmt.Fprintf(w, "Discarded     %s, without a dead letter\n", display.Plural(q.DiscardedJobs, "job"))
 		}
 		fmt.Fprintln(w)
 		if q.Problem != "" {
