@@ -37,13 +37,18 @@ func (svc *Topics) serve(ctx context.Context, command metadata.Command, topic st
 	return err
 }
 
-// checkGrowth refuses partitions that would move keys away from the state of a derivation. It returns any other command
-// as it is. The state machine repeats the check once metadata.FlowVersion is agreed.
+// checkGrowth refuses a change that would move keys away from the state of a derivation, or from their rows. It returns any
+// other command as it is. The state machine repeats the check of state once metadata.FlowVersion is agreed.
 func (svc *Topics) checkGrowth(ctx context.Context, image *metadata.Image, command metadata.Command) (metadata.Command, error) {
 	c, t := growing(image, command)
-	if t == nil || catalog.KeptIn(c.Name) != "" || t.Link != nil && c.Linked == 0 {
+	if c.Name == "" || catalog.KeptIn(c.Name) != "" || t != nil && t.Link != nil && c.Linked == 0 {
 		return command, nil
 	}
-	c.Followers = svc.groupings(image).Followers(ctx, c.Name, c.Partitions)
-	return c, c.CheckGrowth(image)
+	if t != nil {
+		c.Followers = svc.groupings(image).Followers(ctx, c.Name, c.Partitions)
+		if err := c.CheckGrowth(image); err != nil {
+			return nil, err
+		}
+	}
+	return c, svc.refuseSplitKeys(ctx, image, c)
 }

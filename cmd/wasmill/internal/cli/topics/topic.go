@@ -206,7 +206,7 @@ func (a commands) topicAlter() *cobra.Command {
 		Long: `Change a topic's configuration, partition count or replication factor.
 
 Adding partitions changes the key-to-partition mapping for new records. It is refused if keys would move
-away from the state of a derivation.`,
+away from the state of a derivation, or from their rows in a compacted topic.`,
 		Example: `  wasmill topic alter orders --config retention.ms=86400000
   wasmill topic alter orders --reset retention.ms
   wasmill topic alter orders --partitions 16

@@ -154,8 +154,8 @@ func (t *Topic) Plan(ctx context.Context, p *Planning) error {
 		p.conflict("partitions", "topic %s has %d partitions and cannot shrink to %d; keep %[2]d, or create another topic",
 			t.Name, live.Partitions, t.Partitions)
 	}
-	if t.Partitions > live.Partitions {
-		t.planGrowth(ctx, p)
+	if t.Partitions > live.Partitions || t.compacts() && !live.compacts() {
+		t.planGrowth(ctx, p, live)
 	}
 	if !maps.Equal(live.Config, t.Config) {
 		p.compare("config", merged(live.Config), merged(t.Config))
@@ -173,10 +173,15 @@ func (t *Topic) Plan(ctx context.Context, p *Planning) error {
 	return err
 }
 
-// planGrowth asks the broker whether the added partitions would split the state of a derivation. Any other failure, such
-// as a missing permission or an older broker, is left to the change itself.
-func (t *Topic) planGrowth(ctx context.Context, p *Planning) {
-	_, err := p.Cluster.AlterTopic(ctx, t.Name, api.TopicChange{Partitions: t.Partitions, ValidateOnly: true})
+// planGrowth asks the broker whether added partitions would split the state of a derivation, or the rows of a compacted
+// topic. Any other failure, such as a missing permission or an older broker, is left to the change itself.
+func (t *Topic) planGrowth(ctx context.Context, p *Planning, live *Topic) {
+	const policy = "cleanup.policy"
+	change := api.TopicChange{Partitions: max(t.Partitions, live.Partitions), ValidateOnly: true}
+	if t.compacts() != live.compacts() {
+		change.Config = map[string]*string{policy: new(cmp.Or(t.Config[policy], "delete"))}
+	}
+	_, err := p.Cluster.AlterTopic(ctx, t.Name, change)
 	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == errcode.InvalidPartitions {
 		p.conflict("partitions", "%s", refusal.Detail)
 	}
