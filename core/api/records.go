@@ -140,11 +140,13 @@ type FetchedHead struct {
 // partition's next offset, even if nothing has matched.
 type SearchProgress struct {
 	From     int64 `json:"from"`     // The offset at which this fetch began.
-	End      int64 `json:"end"`      // The offset at which the search is complete: until, or else the high watermark.
+	End      int64 `json:"end"`      // The offset at which the search ends: an offset in until, or else the high watermark.
 	Searched int64 `json:"searched"` // Records, including the unevaluated ones.
 	// Records that were left out because the condition could not be evaluated for them.
 	Unevaluated      int64              `json:"unevaluated"`
 	FirstUnevaluated *UnevaluatedRecord `json:"first_unevaluated,omitempty"`
+	// An open transaction begins at end. The records from there on cannot be searched until it has ended.
+	OpenTransaction bool `json:"open_transaction,omitempty"`
 }
 
 // UnevaluatedRecord is a record for which a condition could not be evaluated.

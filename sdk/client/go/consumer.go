@@ -18,14 +18,14 @@ type ConsumerOptions struct {
 	Partitions []int32         // nil for all, those included that are added later
 	Start      string          // Earliest (default), Latest, an offset, or a time in RFC 3339 form
 	Offsets    map[int32]int64 // where to start in single partitions, instead of Start
-	End        string          // Latest: what is the end of the log at the start; an offset or a time before that; empty: none, Poll waits for more
+	End        string          // Latest: what is the end of the log at the start; an offset before that, or a time (see Consumer); empty: none, Poll waits for more
 	MaxBytes   int             // per partition and fetch; default 1 MiB
 	MinBytes   int             // default 1
 	Wait       time.Duration   // how long a fetch waits at the end of the log; default 500 ms, negative for none
 	Stages     []AdHocStage    // a read pipeline for this consumer alone
 	Where      string          // a condition that the broker applies; see PartitionFetch
 	// OnSearch gets the progress of each fetch with Where, before its matches are handled. It is the only report of
-	// records for which the condition could not be evaluated. It may be nil.
+	// an open transaction, and of records for which the condition could not be evaluated. It may be nil.
 	OnSearch func(partition int32, next int64, progress SearchProgress)
 	// OnOutOfRange is asked when retention took the records away that come next: start and end are
 	// the offsets that exist. It returns where to go on, or an error to give up. nil gives up with
@@ -74,10 +74,14 @@ type Position struct {
 // restarts of the broker, reads partitions that are added to the topic from their beginning, and goes on
 // with a topic that was made anew under the same name. It keeps no position on the broker. Not for
 // concurrent use.
+//
+// If End is a time, the consumer reads to the end of the log, and hands out the records whose timestamps are before End
+// and not before a time in Start, in whatever order they were written.
 type Consumer struct {
 	c       *Client
 	o       ConsumerOptions
 	end     bound
+	from    int64      // the time of Start, as in bound
 	parts   []position // the partitions that are read; one that has ended or failed is not
 	left    []Position // of the others
 	decoder *record.Decoder
@@ -137,7 +141,7 @@ func NewConsumer(ctx context.Context, c *Client, o ConsumerOptions) (*Consumer, 
 	if err != nil {
 		return nil, fmt.Errorf("open consumer: %w", err)
 	}
-	k := &Consumer{c: c, o: o, end: end, decoder: new(record.Decoder), lookEvery: lookEvery}
+	k := &Consumer{c: c, o: o, end: end, from: start.time, decoder: new(record.Decoder), lookEvery: lookEvery}
 	if err := k.open(t, start); err != nil {
 		return nil, err
 	}

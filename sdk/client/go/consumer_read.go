@@ -150,15 +150,14 @@ func (k *Consumer) pollSome(ctx context.Context, parts []position, handle func(*
 	}
 }
 
-// until is where a search ends. The broker must resolve a time, because the consumer does not see the records that do not
-// match.
+// until is the offset at which a search ends.
 func (k *Consumer) until(p *position) string {
 	switch {
 	case k.o.Where == "":
 		return ""
 	case p.confirmed:
 		return strconv.FormatInt(p.end, 10)
-	case k.o.End == Latest:
+	case k.o.End == Latest || k.end.time != math.MinInt64:
 		return ""
 	}
 	return k.o.End
@@ -311,13 +310,13 @@ func (k *Consumer) takeBatch(p *position, b record.Batch, from int64, handle fun
 		if rec.Offset < from || r.Timestamp < p.notTill {
 			continue
 		}
-		if k.end.time != math.MinInt64 && r.Timestamp >= k.end.time {
-			p.end = min(p.end, rec.Offset)
-		}
 		if rec.Offset >= p.end {
 			return nil
 		}
 		p.notTill = math.MinInt64 // later records count however old they claim to be
+		if k.end.time != math.MinInt64 && (r.Timestamp < k.from || r.Timestamp >= k.end.time) {
+			continue // timestamps need not rise, so a later record may be in the range
+		}
 		rec.Timestamp, rec.Key, rec.Value, rec.Headers = r.Timestamp, r.Key, r.Value, r.Headers
 		if len(k.seeks) > 0 {
 			p.Next, p.start, out.stopped = rec.Offset, "", true

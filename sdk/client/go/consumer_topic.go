@@ -120,7 +120,7 @@ func (k *Consumer) endRound() {
 
 func (k *Consumer) seek(partition int32, start bound) {
 	sought := func(p Position) bool { return p.Partition == partition }
-	k.o.Offsets, k.ahead = nil, nil
+	k.o.Offsets, k.ahead, k.from = nil, nil, min(k.from, start.time)
 	k.left = slices.DeleteFunc(k.left, sought)
 	k.parts = slices.DeleteFunc(k.parts, func(p position) bool { return sought(p.Position) })
 	k.parts = append(k.parts, k.begin(partition, start))

@@ -36,7 +36,7 @@ type PartitionFetch struct {
 	// Where is a condition of the built-in filter. The broker returns only the matching records of those that the fetch
 	// would return, and reports its progress in FetchedHead.Search.
 	Where string
-	Until string // with Where: the position before which the search ends, in the forms of Offset
+	Until string // with Where: the position before which the search ends, or the time that matches must precede
 }
 
 // The types of a fetch with a condition.

@@ -35,6 +35,7 @@ function useReader(selection: Selection, paused: boolean) {
 
 function StateBadge({ progress, live, paused }: { progress: Progress; live: boolean; paused: boolean }) {
   if (progress.state === "failed") return <Badge tone="danger">Stopped</Badge>;
+  if (progress.state === "end" && progress.positions.some(({ blocked }) => blocked)) return <Badge>Incomplete</Badge>;
   if (progress.state === "end") return <Badge>End reached</Badge>;
   if (progress.state === "more") return <Badge>More available</Badge>;
   if (paused) return <Badge>Paused</Badge>;

@@ -7,6 +7,7 @@ export function SearchStatus({ progress, live }: { progress: Progress; live: boo
   const done = positions.reduce((sum, { first, next }) => sum + next - first, 0n);
   const left = positions.reduce((sum, { next, end }) => sum + (end > next ? end - next : 0n), 0n);
   const percent = state === "end" ? 100 : Number((100n * done) / (done + left || 1n));
+  const blocked = positions.filter((position) => position.blocked).map(({ partition }) => partition);
   return (
     <>
       {!live && (
@@ -17,6 +18,11 @@ export function SearchStatus({ progress, live }: { progress: Progress; live: boo
             {positions.map(({ partition, next }) => `${partition}:${next}`).join(",")}
           </span>
         </div>
+      )}
+      {!live && blocked.length > 0 && (
+        <Notice tone="warning">
+          The search is incomplete. An open transaction hides the later records of partition {blocked.join(", ")}.
+        </Notice>
       )}
       {unevaluated > 0 && (
         <Notice tone="warning">

@@ -49,6 +49,8 @@ export interface Position {
   first: bigint;
   next: bigint;
   end: bigint;
+  /** An open transaction hides the rest of the partition from a search. */
+  blocked?: boolean;
 }
 
 export const initialProgress: Progress = {
@@ -70,6 +72,7 @@ interface Cursor {
   /** Where a search began. */
   first?: bigint;
   end: bigint;
+  blocked?: boolean;
 }
 
 const backlogOf = ({ next, end }: Cursor) => (typeof next === "string" ? 1n : end > next ? end - next : 0n);
@@ -128,8 +131,8 @@ export class Reader {
   }
 
   private positions(): Position[] {
-    return [...this.cursors.values()].flatMap(({ partition, first, next, end }) =>
-      typeof next === "string" ? [] : { partition, first: first ?? next, next, end },
+    return [...this.cursors.values()].flatMap(({ partition, first, next, end, blocked }) =>
+      typeof next === "string" ? [] : { partition, first: first ?? next, next, end, ...(blocked && { blocked }) },
     );
   }
 
@@ -145,7 +148,7 @@ export class Reader {
     const topic = await request<Topic>(path`/v1/topics/${this.selection.topic}`, { signal: withTimeout(signal) });
     signal.throwIfAborted();
     const errors: unknown[] = this.updateCursors(topic);
-    const behind = [...this.cursors.values()].filter((cursor) => backlogOf(cursor) > 0n);
+    const behind = [...this.cursors.values()].filter((cursor) => backlogOf(cursor) > 0n || this.probes(cursor));
     if (this.live) this.skipBacklog(behind);
     const share = this.live ? Infinity : Math.max(1, Math.ceil((this.wanted - this.progress.matched) / behind.length));
     const rows: Row[] = [];
@@ -157,6 +160,11 @@ export class Reader {
     await Promise.all(Array.from({ length: concurrentFetches }, work));
     this.add(rows); // also after an abort, because the cursors have advanced
     if (errors.length > 0) throw errors[0];
+  }
+
+  /** A search also asks a partition that seems to be read, because only the response shows an open transaction. */
+  private probes({ first, next, end, blocked }: Cursor): boolean {
+    return !!this.selection.where && !this.live && next === end && (first === undefined || blocked === true);
   }
 
   private updateCursors(topic: Topic): WasmillError[] {
@@ -228,6 +236,7 @@ export class Reader {
   private countSearched(cursor: Cursor, search: SearchProgress): void {
     const { from, searched, unevaluated, first_unevaluated: first } = search;
     cursor.first ??= BigInt(from);
+    cursor.blocked = search.open_transaction === true;
     this.progress = {
       ...this.progress,
       read: this.progress.read + Number(searched),

@@ -26,6 +26,8 @@ type Filter struct {
 	Deadline time.Time
 	// Limit is the number of matches after which the search stops; 0 for none.
 	Limit int
+	// Before, unless zero, is the time that the timestamp of a match must precede.
+	Before time.Time
 
 	run      *pipeline.Pipeline
 	matches  int
@@ -120,8 +122,10 @@ func (f *Filter) part(ctx context.Context, p *Partition, base int64, first, end 
 	}
 	for _, span := range f.result.Kept {
 		for i := first + span.First; i < first+span.End && !f.full(); i++ {
-			f.kept = append(f.kept, i)
-			f.matches++
+			if f.Before.IsZero() || time.UnixMilli(records[i].Timestamp).Before(f.Before) {
+				f.kept = append(f.kept, i)
+				f.matches++
+			}
 		}
 	}
 	if f.full() {

@@ -30,7 +30,9 @@ func (h *Reader) searchPartition(c *wire.Call, req broker.FetchRequest, q *fetch
 		return req, nil
 	}
 	s := broker.Search{Where: *q.where, Limit: q.limit}
-	if q.until != nil {
+	if q.until != nil && q.until.spec.At == broker.OffsetAtTime { // an earlier record can follow a later one
+		s.Before = q.until.spec.Time
+	} else if q.until != nil {
 		until, err := q.until.offsetIn(c.Ctx, h.Broker, req.Partitions[0].Topic, req.Partitions[0].Partition)
 		if err != nil {
 			return req, err

@@ -50,6 +50,11 @@ export class Consumer implements AsyncIterable<ConsumedRecord> {
     return this.reader.unevaluated;
   }
 
+  /** With `where`: an open transaction hides later records. The search is incomplete; continue at `position`. */
+  get openTransaction(): boolean {
+    return this.reader.openTransaction;
+  }
+
   /** Goes on at another place. In a loop over the consumer, the next record comes from there. */
   seek(start: string): void {
     this.start = start;

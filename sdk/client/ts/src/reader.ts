@@ -32,6 +32,7 @@ export function nextPosition(partitions: readonly Progress[]): string {
 export class TopicReader {
   searched = 0;
   unevaluated = 0;
+  openTransaction = false;
   private readonly path: string;
   private id: number | undefined;
   private partitions = 0;
@@ -85,6 +86,7 @@ export class TopicReader {
       this.searched += search.searched;
       this.unevaluated += search.unevaluated;
     }
+    this.openTransaction = partitions.some(({ search }) => search?.open_transaction);
   }
 
   /** Whether the position follows the previous page, which covered all partitions and left records behind. */

@@ -55,6 +55,8 @@ func (s *search) note(partition int32, next int64, got client.SearchProgress) {
 	} else if got.From < p.next { // the topic was recreated
 		p.From, p.afterPrinted = got.From, 0
 	}
+	// The consumer keeps the end that it has learned first, even if the transaction ends meanwhile.
+	p.OpenTransaction = got.OpenTransaction || p.OpenTransaction && got.End == p.End
 	p.next, p.End, p.Searched, p.Unevaluated = next, got.End, p.Searched+got.Searched, p.Unevaluated+got.Unevaluated
 	if p.FirstUnevaluated == nil {
 		p.FirstUnevaluated = got.FirstUnevaluated
@@ -146,7 +148,13 @@ func (s *search) report(k *topicread.Consumer, failure error) {
 		}
 	}
 	fmt.Fprintln(s.Err)
-	for _, number := range slices.Sorted(maps.Keys(s.partitions)) {
+	numbers := slices.Sorted(maps.Keys(s.partitions))
+	for _, number := range numbers {
+		if p := s.partitions[number]; p.OpenTransaction {
+			s.Warn("an open transaction hides partition %d from offset %d on; search again when it has ended", number, p.End)
+		}
+	}
+	for _, number := range numbers {
 		if first := s.partitions[number].FirstUnevaluated; first != nil {
 			s.Warn("the condition could not be evaluated for %s of the records, such as partition %d, offset %d: %s",
 				display.Count(unevaluated), number, first.Offset, display.Plain(first.Reason))
@@ -165,7 +173,7 @@ func (s *search) positionLocked(k *topicread.Consumer) (offsets string, complete
 		if p != nil {
 			at.Next = max(at.Next, p.afterPrinted) // the consumer stays at the record that reaches --count
 		}
-		complete = complete && p != nil && at.Next >= p.End
+		complete = complete && p != nil && at.Next >= p.End && !p.OpenTransaction
 		if _, given := s.given[at.Partition]; p != nil || given || at.Next > 0 {
 			pairs = append(pairs, fmt.Sprintf("%d:%d", at.Partition, at.Next))
 		}

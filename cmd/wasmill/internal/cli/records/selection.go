@@ -22,6 +22,7 @@ type selection struct {
 	partitions  []int32
 	key         string
 	hasKey      bool
+	since       time.Time // of --from; zero unless that is a time
 	modules     []string
 	configs     []string
 	maxBytes    int
@@ -29,7 +30,8 @@ type selection struct {
 
 const selectionHelp = `
 A position is earliest, latest, an offset, a time (2026-01-31T08:00:00Z, 2026-01-31, in UTC), or a
-relative time (-90s, -1h, -7d). A time selects the first record at or after that time.`
+relative time (-90s, -1h, -7d). Times select records by their timestamps, in whatever order the records
+were written, so --until with a time reads to the end of the log.`
 
 func (a commands) registerSelection(cmd *cobra.Command, s *selection) {
 	fl := cmd.Flags()
@@ -54,6 +56,7 @@ func (s *selection) options(cmd *cobra.Command, name string) (o client.ConsumerO
 	if o.Start, err = cmdline.ParsePlace(s.from, now); err != nil {
 		return o, exit.Usagef(cmd, "--from: %w", err)
 	}
+	s.since, _ = time.Parse(time.RFC3339Nano, o.Start)
 	if o.End, err = cmdline.ParsePlace(s.until, now); err != nil {
 		return o, exit.Usagef(cmd, "--until: %w", err)
 	}
@@ -77,6 +80,9 @@ func (s *selection) options(cmd *cobra.Command, name string) (o client.ConsumerO
 
 // wants reports whether a record is selected.
 func (s *selection) wants(r *client.ConsumedRecord) bool {
+	if !s.since.IsZero() && r.Timestamp < s.since.UnixMilli() {
+		return false
+	}
 	return !s.hasKey || r.Key != nil && bytes.Equal(r.Key, []byte(s.key))
 }
 

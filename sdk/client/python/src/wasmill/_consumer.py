@@ -50,6 +50,11 @@ class AsyncConsumer:
         """With `where`: the records that were left out because the condition could not be evaluated for them."""
         return self._reader.unevaluated
 
+    @property
+    def open_transaction(self) -> bool:
+        """With `where`: an open transaction hides later records. The search is incomplete; continue at `position`."""
+        return self._reader.open_transaction
+
     def seek(self, start: str) -> None:
         """Goes on at another place: "earliest", "latest", a time in RFC 3339 form, or a position.
 

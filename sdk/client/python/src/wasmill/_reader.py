@@ -53,6 +53,7 @@ class TopicReader:
         self._max_bytes = max_bytes
         self._where = {} if where is None else {"where": where}
         self.searched = self.unevaluated = 0
+        self.open_transaction = False
         self._id: int | None = None
         self._partitions = 0
         self._refresh_at = 0.0
@@ -126,6 +127,7 @@ class TopicReader:
                 raise WasmillError("UNSUPPORTED_VERSION", "the broker has not applied the condition; upgrade the broker")
             self.searched += p["search"]["searched"]
             self.unevaluated += p["search"]["unevaluated"]
+        self.open_transaction = any(p.get("search", {}).get("open_transaction") for p in response["partitions"])
         return response
 
     async def _read_topic(self, position: str) -> dict[str, Any]:

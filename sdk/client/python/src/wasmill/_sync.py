@@ -395,6 +395,11 @@ class Consumer:
         """With `where`: the records that were left out because the condition could not be evaluated for them."""
         return self._consumer.unevaluated
 
+    @property
+    def open_transaction(self) -> bool:
+        """With `where`: an open transaction hides later records. The search is incomplete; continue at `position`."""
+        return self._consumer.open_transaction
+
     def seek(self, start: str) -> None:
         """Goes on at another place: "earliest", "latest", a time in RFC 3339 form, or a position."""
         self._consumer.seek(start)
