@@ -205,6 +205,6 @@ func TestChangesRefuseParametersThatTheyDoNotHave(t *testing.T) {
 	for _, path := range []string{"/v1/topics/t?partition=1", "/v1/topics/t?dry_run", "/v1/topics/t/pipeline?version=2", "/v1/modules/m?version=1&version=2"} {
 		ts.wantCode(errcode.InvalidRequest, ts.do("DELETE", path, nil))
 	}
-	ts.want(http.StatusOK, ts.get("/v1/topics/t?_=1"))
+	ts.want(http.StatusOK, ts.get("/v1/topics/t"))
 	ts.want(http.StatusNoContent, ts.do("DELETE", "/v1/topics/t", nil))
 }

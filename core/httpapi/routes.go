@@ -101,8 +101,8 @@ func recordRoutes(o Options, b Broker, renderer records.Renderer) []*wire.Route 
 	reader := &records.Reader{Broker: b, Renderer: renderer, Logger: o.Logger, Searches: full != nil}
 	return []*wire.Route{
 		{Method: post, Pattern: topicPath + "/records", Handle: producer.Produce, Produces: true, Query: true},
-		{Method: get, Pattern: topicPath + "/records", Handle: reader.Topic, Waits: true},
-		{Method: get, Pattern: partitionPath + "/records", Handle: reader.Partition, Waits: true},
+		{Method: get, Pattern: topicPath + "/records", Handle: reader.Topic, Waits: true, Query: true},
+		{Method: get, Pattern: partitionPath + "/records", Handle: reader.Partition, Waits: true, Query: true},
 		{Method: del, Pattern: partitionPath + "/records", Handle: records.Deleter{Broker: b}.Delete, Query: true},
 		{Method: post, Pattern: "/v1/fetch", Handle: reader.Many, Waits: true},
 		{Method: post, Pattern: "/v1/producers", Handle: producer.AllocateID},
@@ -126,7 +126,7 @@ func deadLetterRoutes(b *broker.Broker) []*wire.Route {
 	const letters = partitionPath + "/dead-letters"
 	h := records.DeadLetters{Broker: b}
 	return onlyIf(b != nil, []*wire.Route{
-		{Method: get, Pattern: letters, Handle: h.List, Waits: true},
+		{Method: get, Pattern: letters, Handle: h.List, Waits: true, Query: true},
 		{Method: post, Pattern: letters + "/replay", Handle: h.Replay, Produces: true},
 	})
 }
@@ -181,10 +181,10 @@ func moduleRoutes(o Options, b Broker) []*wire.Route {
 	return []*wire.Route{
 		{Method: get, Pattern: "/v1/modules", Handle: h.List},
 		{Method: put, Pattern: module, Handle: h.Put},
-		{Method: get, Pattern: module, Handle: h.Get},
+		{Method: get, Pattern: module, Handle: h.Get, Query: true},
 		{Method: del, Pattern: module, Handle: h.Delete, Query: true},
 		{Method: get, Pattern: module + "/versions", Handle: h.Versions},
-		{Method: get, Pattern: module + "/logs", Handle: h.Logs, Waits: true},
+		{Method: get, Pattern: module + "/logs", Handle: h.Logs, Waits: true, Query: true},
 		{Method: post, Pattern: module + "/dry-run", Handle: h.DryRun, Query: true, RunsModule: true},
 		{Method: get, Pattern: "/v1/plugins", Handle: h.ListPlugins},
 		{Method: get, Pattern: "/v1/plugins/{plugin}", Handle: h.GetPlugin},
@@ -219,7 +219,7 @@ func tableRoutes(b *broker.Broker) []*wire.Route {
 		{Method: get, Pattern: "/v1/topics/{topic}/copies", Handle: admin.Flow{Broker: broker.Flow{Broker: b}}.Copies, Query: true},
 		{Method: get, Pattern: "/v1/tables", Handle: h.List},
 		{Method: get, Pattern: "/v1/tables/{topic}", Handle: h.Describe},
-		{Method: get, Pattern: "/v1/tables/{topic}/row", Handle: records.Rows{Broker: broker.Tables{Broker: b}}.Get, Waits: true},
+		{Method: get, Pattern: "/v1/tables/{topic}/row", Handle: records.Rows{Broker: broker.Tables{Broker: b}}.Get, Waits: true, Query: true},
 	})
 }
 
@@ -343,7 +343,7 @@ func securityRoutes(b Broker) []*wire.Route {
 		{Method: get, Pattern: "/v1/tokens", Handle: h.ListTokens},
 		{Method: post, Pattern: "/v1/tokens", Handle: h.CreateToken},
 		{Method: del, Pattern: "/v1/tokens/{token}", Handle: h.RevokeToken},
-		{Method: get, Pattern: "/v1/acls", Handle: h.ListACLs},
+		{Method: get, Pattern: "/v1/acls", Handle: h.ListACLs, Query: true},
 		{Method: post, Pattern: "/v1/acls", Handle: h.AddACLs},
 		{Method: post, Pattern: "/v1/acls/delete", Handle: h.DeleteACLs},
 		{Method: get, Pattern: "/v1/quotas", Handle: h.ListQuotas},

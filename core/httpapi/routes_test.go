@@ -3,6 +3,7 @@ package httpapi
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -58,4 +59,19 @@ func TestRepeatedParametersAreRefused(t *testing.T) {
 		}
 	}
 	ts.want(http.StatusOK, ts.get("/subjects?subjectPrefix=a&subjectPrefix=a&other=1&other=2"))
+}
+
+func TestEveryRouteRefusesUnknownParameters(t *testing.T) {
+	t.Parallel()
+	ts := serveBroker(t, Options{}, openBroker(t, broker.Options{}))
+	for _, rt := range allRoutes() {
+		if rt.Signed || rt.WriteError != nil { // webhooks and the schema registry serve other vendors' clients
+			continue
+		}
+		path := regexp.MustCompile(`{\w+}`).ReplaceAllString(rt.Pattern, "1") + "?x=1"
+		a := ts.do(rt.Method, path, strings.NewReader("{}"), "Content-Type", mediaJSON)
+		if a.StatusCode != http.StatusBadRequest || !strings.Contains(string(a.body), `parameter \"x\"`) {
+			t.Errorf("%s %s: %d %s", rt.Method, path, a.StatusCode, a.body)
+		}
+	}
 }

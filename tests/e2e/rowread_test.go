@@ -38,7 +38,7 @@ func TestRowIsReadByKey(t *testing.T) {
 	t.Parallel()
 	b := harness.Start(t, harness.Options{})
 	c := b.Client(t)
-	compactedUsers(t, c, 3)
+	compactedUsers(t, c, 4)
 	for i, key := range []string{"a/../b", "", "\x00\xff%2f", "1+1 & ?#", "."} {
 		wantRowOf(t, c, "users", key, "")
 		produce(t, c, "users", int32(i%3), "other=0", key+"=old", key+"=new", "other=1") // not the partitioner's choice
@@ -59,8 +59,7 @@ func TestRowIsReadByKey(t *testing.T) {
 	putRow(t, k, key, nil)
 	wantText(t, cliFailure(t, b, "table", "row", "users", "7"), "no row")
 
-	cliOutput(t, b, "topic", "alter", "users", "--partitions", "4")
-	produce(t, c, "users", 3, ".=moved")
+	produce(t, c, "users", 3, "x=0", "y=0", "z=0", ".=moved") // with the greatest timestamp
 	wantRowOf(t, c, "users", ".", "moved")
 	must(c.DeleteRecords(deadline(t), "users", 2, "4"))(t)
 	wantRowOf(t, c, "users", "\x00\xff%2f", "")

@@ -64,7 +64,7 @@ func TestSearchSaysHowFarItGot(t *testing.T) {
 	wantMatches(t, b, "numbers", some, all, "Searched 200 records; 4 matched. Reached the end, at --offset 0:100,1:100\n")
 	wantMatches(t, b, "numbers", some, all, "Searched 200 records", "--max-bytes", "1")
 	wantMatches(t, b, "numbers", some, `{"n":25} {"n":7}`, "Searched 20 records", "--until", "10")
-	wantMatches(t, b, "numbers", some, `{"n":25}`, "Searched 39 records; 1 matched. Reached the end, at --offset 0:27,1:20",
+	wantMatches(t, b, "numbers", some, `{"n":25}`, "Searched 192 records; 1 matched. Reached the end, at --offset 0:100,1:100",
 		"--from", "1970-01-01T00:00:08Z", "--until", "1970-01-01T00:00:47Z")
 	wantMatches(t, b, "numbers", some, `{"n":199} {"n":47}`, "2 matched", "--tail", "2")
 	wantMatches(t, b, "numbers", some, `{"n":199} {"n":25}`, "Searched 100 records", "--module", "filter", "--module-config",

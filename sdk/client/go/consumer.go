@@ -81,7 +81,6 @@ type Consumer struct {
 	c       *Client
 	o       ConsumerOptions
 	end     bound
-	from    int64      // the time of Start, as in bound
 	parts   []position // the partitions that are read; one that has ended or failed is not
 	left    []Position // of the others
 	decoder *record.Decoder
@@ -141,7 +140,7 @@ func NewConsumer(ctx context.Context, c *Client, o ConsumerOptions) (*Consumer, 
 	if err != nil {
 		return nil, fmt.Errorf("open consumer: %w", err)
 	}
-	k := &Consumer{c: c, o: o, end: end, from: start.time, decoder: new(record.Decoder), lookEvery: lookEvery}
+	k := &Consumer{c: c, o: o, end: end, decoder: new(record.Decoder), lookEvery: lookEvery}
 	if err := k.open(t, start); err != nil {
 		return nil, err
 	}

@@ -314,7 +314,7 @@ func (k *Consumer) takeBatch(p *position, b record.Batch, from int64, handle fun
 			return nil
 		}
 		p.notTill = math.MinInt64 // later records count however old they claim to be
-		if k.end.time != math.MinInt64 && (r.Timestamp < k.from || r.Timestamp >= k.end.time) {
+		if k.end.time != math.MinInt64 && (r.Timestamp < p.from || r.Timestamp >= k.end.time) {
 			continue // timestamps need not rise, so a later record may be in the range
 		}
 		rec.Timestamp, rec.Key, rec.Value, rec.Headers = r.Timestamp, r.Key, r.Value, r.Headers

@@ -17,6 +17,7 @@ type position struct {
 	Position
 	start   string // where to begin, until the first answer has set Next
 	notTill int64  // records before this time, in ms, are passed over until there is one that is not
+	from    int64  // the time of the start, as in bound
 	end     int64  // where reading ends, exclusive; known with the first answer
 
 	confirmed bool // end follows from a leader's high watermark
@@ -81,7 +82,7 @@ func (k *Consumer) open(t *Topic, start bound) error {
 func (k *Consumer) begin(partition int32, start bound) position {
 	p := position{
 		Position: Position{Partition: partition, HighWatermark: -1, LogStartOffset: -1},
-		start:    start.name, notTill: start.time, end: math.MaxInt64,
+		start:    start.name, notTill: start.time, from: start.time, end: math.MaxInt64,
 	}
 	if offset, given := k.o.Offsets[partition]; given {
 		start.offset, p.start, p.notTill = offset, "", math.MinInt64
@@ -120,7 +121,7 @@ func (k *Consumer) endRound() {
 
 func (k *Consumer) seek(partition int32, start bound) {
 	sought := func(p Position) bool { return p.Partition == partition }
-	k.o.Offsets, k.ahead, k.from = nil, nil, min(k.from, start.time)
+	k.o.Offsets, k.ahead = nil, nil
 	k.left = slices.DeleteFunc(k.left, sought)
 	k.parts = slices.DeleteFunc(k.parts, func(p position) bool { return sought(p.Position) })
 	k.parts = append(k.parts, k.begin(partition, start))

@@ -24,7 +24,7 @@ func repartitioned(ctx context.Context, c *client.Client) error {
 	return err
 }
 
-// grownTable stores a row before and after an addition of partitions. The later row has the older timestamp.
+// grownTable adds a partition to a table, and stores a key in both partitions.
 func grownTable(ctx context.Context, c *client.Client) error {
 	price := func(partition int32, timestamp, value string) error {
 		r := client.NewJSONRecord([]byte("1"), []byte(value))
@@ -34,7 +34,7 @@ func grownTable(ctx context.Context, c *client.Client) error {
 	join := client.Stage{Module: "lookup", Config: json.RawMessage(`{"table":"tariffs","key":"value.item","into":"price"}`)}
 	return errors.Join(
 		errorOf(c.CreateTopic(ctx, client.TopicSpec{Name: "tariffs", Partitions: 1, Config: map[string]string{"cleanup.policy": "compact"}})),
-		price(0, "2000", "5"), errorOf(c.AlterTopic(ctx, "tariffs", client.TopicChange{Partitions: 2})), price(1, "1000", "7"),
+		errorOf(c.AlterTopic(ctx, "tariffs", client.TopicChange{Partitions: 2})), price(0, "1000", "5"), price(1, "2000", "7"),
 		createTopic(ctx, c, "quotes", `{"item":1}`), errorOf(c.PutView(ctx, "priced", "quotes", []client.Stage{join})))
 }
 

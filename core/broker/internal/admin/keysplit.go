@@ -72,7 +72,7 @@ func (svc *Topics) holdsRecords(ctx context.Context, t *metadata.Topic, before *
 	}
 	for _, p := range live.State {
 		end := p.HighWatermark
-		if before != nil && before.Boundary(p.Partition) != metadata.UnknownEnd {
+		if before != nil {
 			end = min(end, before.Boundary(p.Partition))
 		}
 		if p.LogStartOffset < end {

@@ -195,6 +195,7 @@ func TestModuleMemoryStaysWithItsStage(t *testing.T) {
 
 	brokertest.SetPipeline(t, s.Broker, "piped", s.probe)
 	s.produce(ctx, "piped", "g")
+	s.check(s.DeleteView(ctx, "view", nil))
 	s.view("view", "open", s.probe)
 	s.derive("open", "derived", s.probe)
 	for name, got := range map[string][]string{

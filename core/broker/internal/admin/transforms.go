@@ -171,6 +171,9 @@ func (svc *Transforms) ViewCommand(ctx context.Context, name string, spec api.Vi
 	if err := svc.checkStages(ctx, transform.Spec{Name: spec.Topic, Place: abi.PlaceView, Topic: spec.Topic, Output: name, Stages: stages}); err != nil {
 		return c, err
 	}
+	if err := refuseOtherTopic(svc.Meta.Image(), name, spec.Topic); err != nil {
+		return c, err
+	}
 	svc.Changes.SkipLostVersions(ctx)
 	svc.agreeOnJoins(ctx, stages)
 	c = metadata.PutView{Name: name, Topic: spec.Topic, Stages: stages, Expected: expected}

@@ -32,7 +32,7 @@ func (s *source) topicIn(image *metadata.Image) (*metadata.Topic, error) {
 	topic := image.Topic(name)
 	if topic == nil || topic.ID != s.setup.Topic {
 		return nil, sink.Haltf("%q now reads another topic than when the sink was created; "+
-			"change the view back and resume the sink, or delete the sink and create it again", s.name)
+			"delete the sink and create it again", s.name)
 	}
 	return topic, nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
@@ -64,10 +65,15 @@ func TestPendingRecordsPassTheNewView(t *testing.T) {
 	w.awaitCounts(api.SinkCounts{Delivered: 2})
 	wantValues(t, slices.Compact(w.bodies()), "e1#", "e1", "e2")
 
+	// Earlier releases let a user point the view at another topic.
+	point := func(topic string) {
+		stages := w.Parts.Meta.Image().View("masked").Stages
+		must(w.Parts.Changes.Serve(t.Context(), metadata.PutView{Name: "masked", Topic: topic, Stages: stages}, ""))(t)
+	}
 	w.produce("dead", "other", "topic", "here")
-	w.view("masked", "dead", 2)
+	point("dead")
 	w.awaitState(api.ConnectorHalted, "another topic")
-	w.view("masked", "in", 2)
+	point("in")
 	w.pause(false)
 	w.produce("in", "k=e3##")
 	w.awaitCounts(api.SinkCounts{Delivered: 3})

@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
@@ -214,7 +215,8 @@ func TestAddedPartitionsPurgeAndRestart(t *testing.T) {
 	s.putAt("rows", 0, 10, "purged", "1", "moved", "1", "deleted", "1", "late", "1")
 	s.view()
 	s.await("1", "1", "1", "1")
-	_, err := s.AlterTopic(t.Context(), "rows", api.TopicChange{Partitions: 2})
+	// Only links and earlier releases add partitions to a table that holds rows.
+	_, err := s.Parts.Changes.Serve(t.Context(), metadata.AlterTopic{Name: "rows", Partitions: 2, Ends: []int64{4}}, "rows")
 	s.must(err)
 	s.putAt("rows", 1, 5, "late", "backdated")
 	s.putAt("rows", 1, 20, "moved", "2", "deleted", tombstone)

@@ -28,16 +28,12 @@ type Route struct {
 	Public     bool // needs no credentials
 	Signed     bool // with Public: the handler verifies a credential in the request, so any host and origin may send it
 	RunsModule bool // uses fuel, without producing or fetching
-	Query      bool // has parameters in its query, which the handler reads
+	Query      bool // has parameters in its query, which the handler reads and checks; otherwise any is an error
 
 	// WriteError replaces the problem details of a failed request with another format; may be nil.
 	// The handler returned err, and e is its classification.
 	WriteError func(http *fasthttp.RequestCtx, err error, e *errcode.Error)
 }
-
-// refusesQuery reports that the call changes something and has no parameters. One in its query is an error: who asks for a
-// part of a change, or for a trial, must not get the whole of it.
-func (r *Route) refusesQuery() bool { return r.Method != fasthttp.MethodGet && !r.Query }
 
 // maxSegments is more than any route has.
 const maxSegments = 8

@@ -196,7 +196,7 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 			With("retry_after_ms", retryShutdownMillis))
 		return
 	}
-	if rt.refusesQuery() {
+	if !rt.Query {
 		if err := CheckParameters(ctx.QueryArgs(), nil); err != nil {
 			c.fail(err)
 			return

@@ -282,10 +282,8 @@ func TestAWindowCountsRoutedRecords(t *testing.T) {
 func TestALinkCopiesTheBoundaryOfAddedPartitions(t *testing.T) {
 	t.Parallel()
 	a, before, after := startSite(t, 1), startSite(t, 1), startSite(t, 1)
-	a.topic("rows", 2, "compact")
+	a.topic("rows", 2, "delete")
 	before.link("a", a, "rows")
-	before.topic("orders", 1, "delete")
-	before.join("orders", "joined", "rows")
 	a.put("rows", 0, 1, 5)
 	for v, partition := range []int32{1, 0, 1} {
 		_, err := a.AlterTopic(t.Context(), "rows", api.TopicChange{Partitions: int32(3 + v)})
@@ -293,11 +291,9 @@ func TestALinkCopiesTheBoundaryOfAddedPartitions(t *testing.T) {
 		a.put("rows", partition, 2+v, int64(4-v))
 	}
 	after.link("a", a, "rows")
-	after.topic("orders", 1, "delete")
-	after.join("orders", "joined", "rows")
 	for _, s := range []*linkSite{before, after} {
-		s.put("orders", 0, 0, 0)
-		s.want("joined", `"row":{"v":4}`)
+		s.copy("rows", "ordered")
+		s.want("ordered", `"v":1`, `"v":2`, `"v":3`, `"v":4`)
 	}
 }
 

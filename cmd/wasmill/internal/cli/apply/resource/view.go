@@ -54,7 +54,10 @@ func (v *View) Plan(ctx context.Context, p *Planning) error {
 	p.require("alter", "view", v.Name)
 	p.require("read", "topic", v.Topic)
 	if live, exists := p.Live.(*View); exists {
-		p.compare("topic", live.Topic, v.Topic)
+		if p.compare("topic", live.Topic, v.Topic); live.Topic != v.Topic {
+			p.conflict("topic", "view %s reads %s, which cannot be changed, because its consumers would keep their offsets "+
+				"and skip records; give the view a new name", v.Name, live.Topic)
+		}
 		return v.Stages.plan(ctx, p, live.Stages, "")
 	}
 	if err := p.checkSourceName(ctx, Ref{KindView, v.Name}); err != nil {
