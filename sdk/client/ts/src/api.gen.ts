@@ -482,6 +482,8 @@ export interface Broker {
   certificates?: Certificate[];
   /** The topics whose max.compaction.lag.ms the broker has missed, by name. */
   overdue_erasures?: OverdueErasure[];
+  /** The readers that hold back compaction or have lost records, in the partitions that the broker leads. */
+  lagging_readers?: LaggingReader[];
   /** Local size of the broker's replicas. Records that are only in the tier store do not count. */
   size_bytes?: number;
   /** The broker is in maintenance mode: it leads only where no other broker can. */
@@ -1392,6 +1394,18 @@ export interface KeyValue {
   value_b64?: string;
 }
 
+/** LaggingReader is a derivation, sink or queue that is too far behind in a topic. */
+export interface LaggingReader {
+  /** derivation, sink or queue. */
+  kind: string;
+  name: string;
+  topic: string;
+  /** Offsets that retention or a purge has deleted ahead of a paused derivation. Its account gets them when it resumes. */
+  missed?: number;
+  /** When the oldest record that compaction keeps for the reader was written. Absent if the topic is not compacted. */
+  held_since?: string;
+}
+
 /** LaggingReplica is a replica that lags or may lag behind its leader. A replica is in sync if its broker responds, it is a voter, and it was caught up with the leader at some point in the last 3 seconds. */
 export interface LaggingReplica {
   topic: string;
@@ -1784,8 +1798,12 @@ export interface Queue {
   due_header?: string;
   /** With due_header: how far a due time may be after the record's timestamp. It follows from the topic's retention. */
   max_delay_ms?: number;
-  /** Delayed jobs that retention or a purge deleted while they waited, since the queue was created. */
+  /** Unfinished jobs that retention or a purge deleted, since the queue was created. Unread ones are counted by their offsets, gaps included. */
   deleted_jobs?: number;
+  /** Dead jobs that were discarded because there was no dead-letter topic, since the queue was created. */
+  discarded_jobs?: number;
+  /** When a job was last deleted or discarded. Set for 24 hours, or until the queue's settings are stored again. */
+  recent_loss_at?: string;
   /** The Kafka share group that owns the queue. Such a queue can only be described. */
   share_group?: string;
 }
@@ -2040,13 +2058,15 @@ export interface RoutedRecord {
 export interface SearchProgress {
   /** The offset at which this fetch began. */
   from: number;
-  /** The offset at which the search is complete: until, or else the high watermark. */
+  /** The offset at which the search ends: an offset in until, or else the high watermark. */
   end: number;
   /** Records, including the unevaluated ones. */
   searched: number;
   /** Records that were left out because the condition could not be evaluated for them. */
   unevaluated: number;
   first_unevaluated?: UnevaluatedRecord;
+  /** An open transaction begins at end. The records from there on cannot be searched until it has ended. */
+  open_transaction?: boolean;
 }
 
 /** Secret describes a value that stage configurations reference as {"$secret": NAME}. No response contains the value. */
