@@ -151,7 +151,9 @@ func TestQueueBehindTheEndOfItsLog(t *testing.T) {
 func TestQueueOverACompactedTopic(t *testing.T) {
 	told := brokertest.Compactions{Done: make(chan log.Compacted, 1)}
 	b := brokertest.Start(t, broker.Options{MaintainEvery: 10 * time.Millisecond, Observer: told})
-	config := map[string]string{"cleanup.policy": "compact", "segment.bytes": "65536", "min.compaction.lag.ms": "0"}
+	config := map[string]string{ // only a deadline lets compaction pass the queue
+		"cleanup.policy": "compact", "segment.bytes": "65536", "min.compaction.lag.ms": "0", "max.compaction.lag.ms": "100",
+	}
 	if _, err := b.CreateTopic(t.Context(), api.TopicSpec{Name: "table", Config: config}); err != nil {
 		t.Fatal(err)
 	}
