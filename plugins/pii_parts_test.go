@@ -247,7 +247,7 @@ func withHeader(name, value string) record.Record {
 }
 
 func TestPIIPassesBinaryKeysAndHeaders(t *testing.T) {
-	for _, data := range []string{"\x00\x00\x00\x00\x00\x00\x00\x07", "\x00\x00\x00\x00\x01\x1eann@example.org", "\x9f\x01 10.0.0.1"} {
+	for _, data := range []string{"\x00\x00\x00\x00\x00\x00\x00\x07", "\x00\x00\x00\x00\x01\x1eann@example.org", "\x9f\x01 10.0.0.1", "::3\xe8"} {
 		r := withHeader("h", data)
 		r.Key = []byte(data)
 		expectFates(t, "pii", `{}`, "kept", r)

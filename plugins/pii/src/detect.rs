@@ -27,7 +27,7 @@ impl Kind {
     }
 
     /// How many digits there are at least.
-    fn digits(self) -> u32 {
+    pub fn digits(self) -> u32 {
         [0, 12, 7, 1][self as usize]
     }
 }

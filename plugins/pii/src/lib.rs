@@ -60,8 +60,8 @@ impl Cover {
         setting.map_or(Cover::Text, |on| if on { Cover::All } else { Cover::None })
     }
 
-    fn includes(self, data: &[u8]) -> bool {
-        self == Cover::All || !is_binary(data)
+    fn includes(self, data: &[u8], finding: &Finding) -> bool {
+        self == Cover::All || !finding.slight && !is_binary(data)
     }
 }
 
@@ -160,7 +160,7 @@ impl Pii {
         if self.keys == Cover::All {
             self.screen(key, "the key", out)?;
         }
-        let Some(finding) = self.masker.mask(key, None).filter(|_| self.keys.includes(key)) else { return Ok(None) };
+        let Some(finding) = self.masker.mask(key, None).filter(|f| self.keys.includes(key, f)) else { return Ok(None) };
         self.admit(finding, "the key", out)?;
         let Some(hash) = &self.key_hash else {
             let remedy = r#"give pii a "secret" to hash such keys, or set "keys": false to keep them readable"#;
@@ -178,7 +178,7 @@ impl Pii {
             out.reject(CODE_BINARY, "a header is binary, in Confluent's wire format, and cannot be inspected");
             return Err(Refused);
         }
-        let Some(finding) = self.masker.mask_labelled(label, data).filter(|_| self.headers.includes(data)) else {
+        let Some(finding) = self.masker.mask_labelled(label, data).filter(|f| self.headers.includes(data, f)) else {
             return Ok(None);
         };
         // A tombstone is masked in any case, because its row may have passed with other headers.

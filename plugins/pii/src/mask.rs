@@ -25,6 +25,8 @@ pub struct Finding {
     pub kind: Kind,
     /// The value is not text, so masking may have corrupted it.
     pub binary: bool,
+    /// All matches are so short that the bytes of a binary number can spell them.
+    pub slight: bool,
 }
 
 /// How much of a value has been written, in bytes of the old one, and what was found first.
@@ -69,10 +71,18 @@ impl Masker {
         &self.value
     }
 
-    /// False if `mask` is certain to find nothing.
+    /// False if `mask` is certain to find nothing in a key or header, as in "user-1234".
     #[inline(never)]
     pub fn may_match(&self, value: &[u8]) -> bool {
-        encoded::may_occur(value) || self.detector.first_clue(value).is_some()
+        let mut digits = 0;
+        for c in value {
+            match c {
+                b'0'..=b'9' => digits += 1,
+                b'a'..=b'z' | b'A'..=b'Z' | b'-' | b'_' => (),
+                _ => return encoded::may_occur(value) || self.detector.first_clue(value).is_some(),
+            }
+        }
+        digits >= Kind::Phone.digits()
     }
 
     /// Searches the value of a header, whose name labels it as a key does in JSON.
@@ -112,7 +122,7 @@ impl Masker {
         }
         let kind = progress.first?;
         self.value.extend_from_slice(&value[progress.done..]);
-        Some(Finding { kind, binary: false })
+        Some(Finding { kind, binary: false, slight: false })
     }
 
     /// Masks a value with one JSON object or array per line. Returns false if it has any other line.
@@ -138,7 +148,8 @@ impl Masker {
         self.detector.find(value, &self.label, &mut self.found);
         replace(value, &self.found, &self.replacements, &mut self.value);
         if self.found.is_empty() && value[0] >= b' ' || !binary::may_be_binary(value) {
-            return self.found.first().map(|f| Finding { kind: f.1, binary: false });
+            let slight = significant(&self.found).is_none();
+            return self.found.first().map(|f| Finding { kind: f.1, binary: false, slight });
         }
         let kind = significant(&self.found).or_else(|| {
             binary::search_fields(value, 0, &mut |field| {
@@ -146,7 +157,7 @@ impl Masker {
                 significant(&self.found)
             })
         })?;
-        Some(Finding { kind, binary: true })
+        Some(Finding { kind, binary: true, slight: false })
     }
 
     /// Looks at the strings and numbers in a part of the value, skipping the first `next` bytes of the part.
