@@ -92,6 +92,7 @@ func (all steps) valueStage(index int) serde.Stage {
 	s := all[index]
 	stage := serde.Stage{Paths: s.Paths, KeyHash: s.keyHash, Tombstones: all.tombstones(index), Since: s.since, Joins: len(s.Tables) > 0}
 	stage.Stores, stage.ComparesKeys, stage.Conceals = s.plugin == joinPlugin, s.joinsKeys, builtin.MayConceal(s.plugin)
+	stage.ComparesKeys = stage.ComparesKeys || builtin.SearchesTextKeys(s.plugin, s.Config)
 	switch {
 	case s.Encode != "":
 		stage.Target = serde.Target{JSON: s.EncodesJSON(), SchemaID: s.SchemaID, Prunes: s.Prunes()}

@@ -222,13 +222,16 @@ func TestStagesDecodeKeysOnlyIfTheyAskForThem(t *testing.T) {
 		}
 		return cliOutput(t, b, "consume", name, "--format", "%k;")
 	}
-	keys := strings.Split(keysAfter("hashed", `pii,decode=true,config={"keys":true,"secret":"0123456789abcdef"}`, "a@x.org", "b@x.org", "none"), ";")
+	keys := strings.Split(keysAfter("hashed", `pii,decode=true,config={"secret":"0123456789abcdef"}`, "a@x.org", "b@x.org", "none"), ";")
 	if len(keys) < 3 || keys[0] == keys[1] || strings.Contains(keys[0]+keys[1], "@") || !strings.HasPrefix(keys[0], `{"id":0,"mail":"`) {
 		t.Errorf("pii left the keys %q", keys)
 	}
 	if got := string(rows(t, c, "hashed", 0)[2].Key); got != avroUser(t, 1, 1, "none") {
 		t.Errorf("a key without personal data became %q", got)
 	}
+	wantText(t, keysAfter("plain", "pii,decode=true", "none"), `{"id":1,"mail":"none"}`)
+	wantText(t, cliFailure(t, b, "produce", "plain", "--file", value, "--value-subject", "users-value",
+		"--key", `{"id":1,"mail":"a@x.org"}`, "--key-subject", "users-value"), "the key has an e-mail address")
 	wantText(t, keysAfter("written", "writer,decode=true", "old"), `{"id":2,"mail":"new"}`)
 	wantText(t, keysAfter("raw", `filter,decode=true,config={"keep":"not key contains 'mail'"}`, "old"), `{"id":1,"mail":"old"}`)
 }

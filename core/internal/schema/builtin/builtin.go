@@ -144,10 +144,17 @@ func texts(setting any, values bool) (all []string) {
 	return all
 }
 
-// HashesKeys reports whether a plugin searches keys with a configuration, and replaces those that match with a hash.
+// HashesKeys reports whether a plugin may replace keys that have personal data with a hash. Without a secret, pii rejects them.
 func HashesKeys(name string, config []byte) bool {
-	var settings map[string]any
-	return name == "pii" && json.Unmarshal(config, &settings) == nil && settings["keys"] == true
+	var s settings
+	return name == "pii" && json.Unmarshal(config, &s) == nil && (s["keys"] == true || s["keys"] == nil && s["secret"] != nil)
+}
+
+// SearchesTextKeys reports whether a plugin searches keys that are text or can be decoded, and passes any others.
+func SearchesTextKeys(name string, config []byte) bool {
+	var s settings
+	_ = json.Unmarshal(config, &s) // the configuration can be absent
+	return name == "pii" && s["keys"] == nil
 }
 
 // Tombstones returns the setting of that name in a configuration of rekey or compute, or "".

@@ -44,7 +44,7 @@ func (s Stage) keepsKeys() bool {
 	}
 	if s.Plugin == "pii" || s.Plugin == "unwrap" {
 		keys := s.setting("keys")
-		return keys == nil || keys == false
+		return keys == false || keys == nil && s.setting("secret") == nil // pii hashes keys if it has a secret
 	}
 	return slices.Contains(keepKeys, s.Plugin)
 }

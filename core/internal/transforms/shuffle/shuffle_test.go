@@ -110,6 +110,7 @@ func TestAnalyze(t *testing.T) {
 		"after a script":                 {[]Stage{script, count}, false, moved(1, "key"), false},
 		"after a script that keeps keys": {[]Stage{{KeepsKeys: true}, count}, false, keyed(1), false},
 		"after hashed keys":              {[]Stage{plugin("pii", `{"keys":true}`), count}, false, moved(1, "key"), false},
+		"after pii with a secret":        {[]Stage{plugin("pii", `{"secret":{"$secret":"s"}}`), count}, false, moved(1, "key"), false},
 		"after masked values":            {[]Stage{plugin("pii", `{}`), count}, false, keyed(1), false},
 		"source with a rekey":            {[]Stage{count}, true, moved(0, "key"), true},
 		"unique by field":                {[]Stage{plugin("unique", `{"by":"value.id"}`)}, false, moved(0, ""), true},
