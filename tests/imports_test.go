@@ -183,7 +183,7 @@ var layers = map[string][]string{
 	"core/broker/internal/access":     brokerPart("shape", "request", "catalog", "produce", "fetch", "authn"),
 	"core/broker/internal/connectors": brokerPart("request", "catalog", "remote", "reconcile", "access"),
 	"core/broker/internal/sinks":      brokerPart("catalog", "reconcile", "produce", "fetch", "access", "connectors"),
-	"core/broker/internal/deploy":     brokerPart("request", "remote", "reconcile", "fetch", "admin", "sinks"),
+	"core/broker/internal/deploy":     brokerPart("request", "remote", "reconcile", "fetch", "admin", "sinks", "derivestate"),
 	"core/broker/internal/sources":    brokerPart("produce", "connectors"),
 	"core/broker/internal/links": with(
 		brokerPart("catalog", "reconcile", "fetch", "position", "admin", "coordination", "kafkagroups", "connectors"), "core/internal/link",

@@ -5,6 +5,14 @@ type Flow struct {
 	Nodes      []FlowNode `json:"nodes"`
 	Edges      []FlowEdge `json:"edges"`
 	Incomplete string     `json:"incomplete,omitempty"` // Why some resources are missing.
+	// With check, the stored stages that would be refused, and the masks that writers bypass.
+	Problems []FlowProblem `json:"problems,omitempty"`
+}
+
+// FlowProblem is a setting of a pipeline, view or derivation that sends data where it was not meant to go.
+type FlowProblem struct {
+	FlowNode
+	Detail string `json:"detail"` // The problem and its remedy.
 }
 
 // FlowNode identifies a resource.

@@ -15,6 +15,7 @@ type Module struct {
 	// The record fields that the module reads: key, value, headers, timestamp.
 	Fields    []string  `json:"fields" schema:"nullable"`
 	CreatedAt time.Time `json:"created_at"`
+	Builtin   string    `json:"builtin,omitempty"` // The built-in plugin, of any release, that the module is.
 }
 
 // ModuleList is the response to GET /v1/modules. It lists the newest version of every module.

@@ -112,7 +112,7 @@ type PipelineSpec struct {
 	Stages    []Stage        `json:"stages" schema:"nullable"` // The stages in order. May be empty if there is a candidate.
 	Candidate *CandidateSpec `json:"candidate,omitempty"`      // Stages to try.
 	// Also apply the pipeline to routed, derived and dead-lettered records. If absent, the current setting stays; it is
-	// false for a new pipeline.
+	// true for a new pipeline.
 	AllWrites *bool `json:"all_writes,omitempty"`
 }
 

@@ -15,9 +15,9 @@ import (
 func (a *assembly) composeDeployments() {
 	a.deployments = &deploy.Service{
 		Meta: a.meta, Fresh: a.fresh, Changes: a.changes, Reader: a.reader, Derivations: a.derivations, Sinks: a.sinks,
-		Limits: deploy.DefaultLimits, Logger: a.logger, Lifetime: a.ctx,
+		States: a.state.reader, Limits: deploy.DefaultLimits, Logger: a.logger, Lifetime: a.ctx,
 	}
-	a.topics.Grow, a.derivations.CheckStart = a.grow, a.deployments.CheckStart
+	a.topics.Grow, a.transforms.Commit, a.derivations.CheckStart = a.grow, a.commit, a.deployments.CheckStart
 }
 
 // Deployments changes several steps of a flow together, so that each record passes the old flow or the new one.
@@ -104,6 +104,9 @@ func (d Deployments) Switch(ctx context.Context, id uint64, s api.DeploymentSwit
 		if err := draft.add(ctx, change); err != nil {
 			return nil, b.redact.Refusal(ctx, errcode.From(err).With("change", n))
 		}
+	}
+	if err := b.checker.RefuseMistakes(ctx, draft.Image, draft.Staged()); err != nil {
+		return nil, err
 	}
 	err := b.deployments.Switch(ctx, deploy.Request{
 		ID: id, Draft: &draft.Draft, AllowMixed: s.AllowMixed, Caller: d.rules(),

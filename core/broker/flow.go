@@ -30,6 +30,18 @@ func (f Flow) Describe(ctx context.Context) (*api.Flow, error) {
 	return described, nil
 }
 
+// Check is Describe with the problems of the stages that the caller may read.
+func (f Flow) Check(ctx context.Context) (*api.Flow, error) {
+	described, err := f.Describe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ctx, tab := f.Broker.quotas.Open(ctx)
+	defer tab.ChargeFuel()
+	described.Problems = f.Broker.checker.Problems(ctx)
+	return described, nil
+}
+
 // graph returns the newest image, its graph with the queues, and why those are missing if they are.
 func (f Flow) graph(ctx context.Context) (_ *metadata.Image, _ *flow.Graph, incomplete string) {
 	queues, err := f.Broker.queues.Queues(ctx)

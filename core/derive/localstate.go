@@ -3,6 +3,7 @@ package derive
 import (
 	"bytes"
 	"context"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -78,6 +79,7 @@ type StatePage struct {
 	Bytes      int64 // of the partition's state, in all stages
 	Entries    []StateEntry
 	More       bool
+	Timers     bool // the stage has a pending timer
 }
 
 // StateEntry is a key with its value.
@@ -114,6 +116,7 @@ func (m *Manager) ReadState(ctx context.Context, q StateQuery) (*StatePage, erro
 	page := &StatePage{Stage: name, NextOffset: local.Position, Bytes: local.Usage.Bytes}
 	table := state.NewTable(local.copy, local.Usage)
 	page.fill(table.Stage(name), q)
+	page.Timers = table.Stage(name).NextTimer() != math.MaxInt64
 	if now := t.local.Load(); now == nil || now.copy != local.copy { // it was dropped during the read
 		return nil, notHere
 	}

@@ -197,7 +197,7 @@ func transformRoutes(b Broker) []*wire.Route {
 	return []*wire.Route{
 		{Method: put, Pattern: pipeline, Handle: h.PutPipeline, Query: true},
 		{Method: get, Pattern: pipeline, Handle: h.GetPipeline},
-		{Method: del, Pattern: pipeline, Handle: h.DeletePipeline},
+		{Method: del, Pattern: pipeline, Handle: h.DeletePipeline, Query: true},
 		{Method: post, Pattern: pipeline + "/rollback", Handle: h.RollbackPipeline, Query: true},
 		{Method: post, Pattern: pipeline + "/promote", Handle: h.PromotePipeline, Query: true},
 		{Method: get, Pattern: "/v1/views", Handle: h.ListViews},
@@ -215,7 +215,7 @@ func transformRoutes(b Broker) []*wire.Route {
 func tableRoutes(b *broker.Broker) []*wire.Route {
 	h := admin.Tables{Broker: broker.Tables{Broker: b}}
 	return onlyIf(b != nil, []*wire.Route{
-		{Method: get, Pattern: "/v1/flow", Handle: admin.Flow{Broker: broker.Flow{Broker: b}}.Describe},
+		{Method: get, Pattern: "/v1/flow", Handle: admin.Flow{Broker: broker.Flow{Broker: b}}.Describe, Query: true},
 		{Method: get, Pattern: "/v1/topics/{topic}/copies", Handle: admin.Flow{Broker: broker.Flow{Broker: b}}.Copies, Query: true},
 		{Method: get, Pattern: "/v1/tables", Handle: h.List},
 		{Method: get, Pattern: "/v1/tables/{topic}", Handle: h.Describe},

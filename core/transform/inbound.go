@@ -19,10 +19,11 @@ func (p *Pipeline) InboundVersion() uint64 {
 	return p.version
 }
 
-// CheckRoute refuses a route to the topic of a pipeline that applies to all writes: it would skip the later stages.
-func (p *Pipeline) CheckRoute(topic string) error {
-	if p.allWrites && topic == p.output {
-		return fmt.Errorf("route: a pipeline with all_writes cannot route to its own topic %q; keep the record instead", topic)
+// CheckRoute refuses a route by which a record would enter the topic of a pipeline for all writes without its later stages.
+func (p *Pipeline) CheckRoute(l *pipeline.Leaving) error {
+	if p.allWrites && l.Topic == p.output && !l.Last {
+		return fmt.Errorf("route: a record that is routed to a partition of its own topic %q would skip the later stages; "+
+			"make this stage the last one", l.Topic)
 	}
 	return nil
 }

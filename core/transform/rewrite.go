@@ -170,7 +170,7 @@ func (r *rewriting) leave(l *pipeline.Leaving) error {
 		}
 	}
 	if l.Topic != "" {
-		if err := r.Pipeline.CheckRoute(l.Topic); err != nil {
+		if err := r.Pipeline.CheckRoute(l); err != nil {
 			return err
 		}
 		return r.outputs.Check(l)

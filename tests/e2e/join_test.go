@@ -52,7 +52,7 @@ func joinSpec(stages ...client.Stage) client.DerivationSpec {
 
 func (j *joiner) put(stages ...client.Stage) {
 	j.t.Helper()
-	must(j.c.PutDerivation(deadline(j.t), "match", joinSpec(stages...)))(j.t)
+	must(j.c.PutDerivation(deadline(j.t), "match", joinSpec(stages...), client.AllowMixed()))(j.t)
 }
 
 func (j *joiner) send(topic string, events ...event) {

@@ -60,7 +60,7 @@ func newCounter(t *testing.T, o harness.Options) *counter {
 func (k *counter) put(stages ...client.Stage) {
 	k.t.Helper()
 	spec := client.DerivationSpec{Topic: "visits", Output: "counts", StartFrom: client.Earliest, Stages: stages}
-	must(k.c.PutDerivation(deadline(k.t), "count", spec))(k.t)
+	must(k.c.PutDerivation(deadline(k.t), "count", spec, client.AllowMixed()))(k.t)
 }
 
 func (k *counter) crash() {

@@ -57,6 +57,7 @@ type Leaving struct {
 	Intact         bool   // it is its source, unchanged
 	Topic          string // where it is routed to; empty: it stays in its own
 	Partition      int32  // of Topic; abi.ByKey: any
+	Last           bool   // it comes from the last stage
 	DeadLetter     bool   // the broker routes it, as on_error says, and not the module
 }
 

@@ -69,7 +69,7 @@ func (r *run) mayLeave(i int, rec *record.Record, l *Leaving) error {
 		return r.aborted
 	}
 	r.leaving = *l
-	r.leaving.Record, r.leaving.Source = rec, r.source(i)
+	r.leaving.Record, r.leaving.Source, r.leaving.Last = rec, r.source(i), r.last
 	return r.noteAbort(r.in.Leave(&r.leaving))
 }
 

@@ -211,8 +211,8 @@ test("an edit keeps every other field, and does not overwrite a concurrent chang
   await broker.cli(["secret", "set", "hmac"], "0123456789abcdef0123");
   const options = "on_error=dead_letter,dead_letter_topic=bad,memory=32MiB,fuel=5000000,batch_fuel=9000000,decode=true";
   const set = [
-    ...["pipeline", "set", "orders", "--all-writes", "--stage"],
-    `redact,${options},capabilities=log+metrics,routes=none,config={"mask":["card"],"replacement":"old","hash":["a"],"key":{"$secret":"hmac"}}`,
+    ...["pipeline", "set", "orders", "--all-writes=false", "--stage"],
+    `redact,${options},capabilities=log+metrics,routes=none,config={"mask":["card"],"replacement":"old","hash":["card"],"key":{"$secret":"hmac"}}`,
     "--stage",
     'enrich,on_error=skip,routes=eu-*,config={"table":{"2":12345678901234567890,"1":1.0},"field":"f"}',
   ];

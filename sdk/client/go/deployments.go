@@ -31,6 +31,14 @@ func (d Deployments) Flow(ctx context.Context) (*api.Flow, error) {
 	return out, nil
 }
 
+// Problems lists the stored stages that the broker would refuse, and the masks that writers bypass.
+func (d Deployments) Problems(ctx context.Context) ([]api.FlowProblem, error) {
+	out, r := new(api.Flow), get("check the flow", "/v1/flow")
+	r.query = url.Values{"check": {"true"}}
+	err := d.Client.doJSON(ctx, r, nil, out)
+	return out.Problems, err
+}
+
 // Copies lists the places in the flow that hold a field of a topic, or its whole records if field is empty.
 func (d Deployments) Copies(ctx context.Context, topic, field string) (*api.FieldCopies, error) {
 	out, r := new(api.FieldCopies), get("list the copies of topic "+topic, "/v1/topics/"+seg(topic)+"/copies")

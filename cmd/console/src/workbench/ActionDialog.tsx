@@ -37,6 +37,9 @@ export interface Intent {
   pipeline: Pipeline | null;
 }
 
+/** A new write pipeline applies to all writers. */
+export const allWritesOf = (pipeline: Pipeline | null) => !pipeline || pipeline.all_writes === true;
+
 export function defaults({ topic, pipeline, kind, output }: Intent) {
   const name = pipeline?.name ?? `${topic.name}-${kind === "view" ? "view" : "derived"}`;
   const percent = String(pipeline?.candidate?.percent ?? 10);
@@ -46,7 +49,7 @@ export function defaults({ topic, pipeline, kind, output }: Intent) {
     outputExists: pipeline?.output !== undefined,
     startFrom: pipeline?.start_from ?? "earliest",
     percent,
-    allWrites: pipeline?.all_writes ?? false,
+    allWrites: allWritesOf(pipeline),
   };
 }
 
@@ -67,7 +70,7 @@ export function actionOf(intent: Intent, settings = defaults(intent)): Action {
         topic,
         stages,
         version,
-        allWrites: allWrites === (pipeline?.all_writes ?? false) ? undefined : allWrites,
+        allWrites: allWrites === allWritesOf(pipeline) ? undefined : allWrites,
       };
     case "view":
       return { kind, topic, stages, version, name };

@@ -1,17 +1,17 @@
 import { useState } from "react";
 import { path, useApi, type Topic } from "../api";
 import { CodeBlock, Command, Dialog, Field, Loading, Notice } from "../ui";
-import { defaults, type Intent } from "./ActionDialog";
+import { allWritesOf, defaults, type Intent } from "./ActionDialog";
 import { manifestOf, type Owner } from "./manifest";
 import { nameError, reference } from "./model";
 
 function ownerOf({ kind, topic: { name: topic }, pipeline, inputs, output }: Intent, name: string): Owner {
-  const { start_from, idle_timeout_ms, all_writes } = pipeline ?? {};
+  const { start_from, idle_timeout_ms } = pipeline ?? {};
   const paused = pipeline?.pause_reason ? undefined : pipeline?.paused; // only a user's pause is a setting
   if (kind === "view") return { kind, name, topic };
   const sources = inputs ? { inputs } : { topic };
   if (kind === "derive") return { kind: "derivation", name, ...sources, output, start_from, idle_timeout_ms, paused };
-  return { kind: "pipeline", topic, all_writes };
+  return { kind: "pipeline", topic, all_writes: allWritesOf(pipeline) ? undefined : false };
 }
 
 /** Shows the result of an intent as a file for `wasmill apply`. */

@@ -1,6 +1,6 @@
 import { ArrowDown, ArrowUp, Copy, Trash2 } from "lucide-react";
 import { lazy, Suspense, useState } from "react";
-import { useAction } from "../api";
+import { path, useAction, useApi, type ModuleVersions } from "../api";
 import { Badge, Button, ErrorNotice, formatCompact, Loading, Notice, Tabs } from "../ui";
 import { ConfigForm, isObjectText } from "./ConfigForm";
 import { derivationOnly, forms } from "./forms";
@@ -49,14 +49,20 @@ export function StageCard({
   onRemove,
 }: Props) {
   const { source, config } = stage;
-  const plugin = source.kind === "plugin" ? source.plugin : source.kind === "module" ? stage.module : "";
+  const { data } = useApi<ModuleVersions>(path`/v1/modules/${stage.module}/versions`, {
+    refresh: false,
+    enabled: source.kind === "module",
+  });
+  const stored = source.kind === "module" ? data?.versions?.find((m) => m.version === source.version) : undefined;
+  const plugin = source.kind === "plugin" ? source.plugin : (stored?.builtin ?? "");
   const fields = forms.get(plugin);
   const tabs = [
     ...(source.kind === "script" ? [{ id: "code", label: "Code" }] : fields ? [{ id: "form", label: "Form" }] : []),
     { id: "json", label: fields ? "JSON" : "Config" },
     { id: "options", label: "Options" },
   ];
-  const [tab, setTab] = useState(fields || source.kind === "script" ? tabs[0]?.id : "json");
+  const [chosen, setTab] = useState<string>();
+  const tab = tabs.some(({ id }) => id === chosen) ? chosen : tabs[0]?.id;
   const openScript = useAction(
     (version: number) => fetchScript(stage.module, version),
     (script) => {

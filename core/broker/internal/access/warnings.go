@@ -25,13 +25,15 @@ func (w Warner) Pipeline(ctx context.Context, p *api.Pipeline) *api.Pipeline {
 	}
 	image := w.Image()
 	graph, node := flows.Of(image), flow.Pipeline.Named(p.Topic)
-	if m := image.Pipeline(p.Topic); m != nil && w.sees(ctx, node) {
+	if Visibility(w).SeesStages(ctx, node) {
 		p.Warnings = w.bypasses(ctx, image, graph.From(node))
+		fed := slices.ContainsFunc(graph.Into(node), func(e flow.Edge) bool {
+			return e.Writes() && e.From != node && (e.From.Kind == flow.Derivation || e.From.Kind == flow.Pipeline)
+		})
 		for _, e := range graph.From(node) {
-			if m.AllWrites && e.Kind == flow.Route && w.Permits(ctx, auth.Describe, auth.Topic.Named(e.To.Name)) {
+			if fed && e.Kind == flow.Route && e.To.Name != p.Topic && w.Permits(ctx, auth.Describe, auth.Topic.Named(e.To.Name)) {
 				p.Warnings = append(p.Warnings, fmt.Sprintf("the pipeline of topic %q may route to %q, but a stage fails if it "+
-					"routes a record that came from another topic, or routes to its own topic; use a derivation for those",
-					p.Topic, e.To.Name))
+					"routes a record that came from another topic; use a derivation for those", p.Topic, e.To.Name))
 			}
 		}
 	}
@@ -57,18 +59,15 @@ func (w Warner) Derivation(ctx context.Context, d *api.Derivation) *api.Derivati
 		return nil
 	}
 	image := w.Image()
-	if node := flow.Derivation.Named(d.Name); w.sees(ctx, node) {
+	if node := flow.Derivation.Named(d.Name); Visibility(w).SeesStages(ctx, node) {
 		d.Warnings = append(d.Warnings, w.bypasses(ctx, image, flows.Of(image).From(node))...)
 	}
 	return d
 }
 
-// sees reports whether the caller may read the stages of a derivation or pipeline.
-func (w Warner) sees(ctx context.Context, n flow.Node) bool {
-	if n.Kind == flow.Derivation {
-		return w.Permits(ctx, auth.DescribeConfigs, auth.Derivation.Named(n.Name))
-	}
-	return w.Permits(ctx, auth.DescribeConfigs, auth.Pipeline.Named(n.Name))
+// SeesStages reports whether the caller may read the stages of a pipeline, view or derivation.
+func (v Visibility) SeesStages(ctx context.Context, n flow.Node) bool {
+	return v.Permits(ctx, auth.DescribeConfigs, resourceOf(n))
 }
 
 var edgeRecords = map[flow.EdgeKind]string{
@@ -86,7 +85,7 @@ func (w Warner) bypasses(ctx context.Context, image *metadata.Image, edges []flo
 		switch {
 		case !w.Permits(ctx, auth.Describe, auth.Topic.Named(to)) && !w.Permits(ctx, auth.Describe, auth.Pipeline.Named(to)):
 			continue // a stage's configuration must not reveal whether a topic exists
-		case !w.sees(ctx, e.From):
+		case !Visibility(w).SeesStages(ctx, e.From):
 			from = "another pipeline or derivation"
 		case derived:
 			from = fmt.Sprintf("derivation %q", e.From.Name)

@@ -206,7 +206,7 @@ func (svc *Derivations) proposeDerivation(ctx context.Context, c metadata.PutDer
 	defer cancel()
 	defer context.AfterFunc(svc.Lifetime, cancel)()
 	for {
-		r, err := svc.Changes.Serve(ctx, c, "")
+		r, err := svc.Transforms.Commit(ctx, c)
 		if !errcode.Is(err, errcode.DerivationBusy) || !svc.awaitRetired(wait, c.Name, metadata.MaxRetiredDerivations-1) {
 			return r, err
 		}

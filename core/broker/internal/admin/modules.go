@@ -99,7 +99,7 @@ func (svc *Modules) PutModule(ctx context.Context, name string, wasm []byte) (m 
 			return nil, false, errcode.New(errcode.RequestTimedOut, "module %q is stored, and will be loaded in a moment: %w", name, err)
 		}
 	}
-	return shape.Module(r.Module), r.Created, nil
+	return svc.describe(ctx, r.Module), r.Created, nil
 }
 
 // checkSupported refuses a module that an older broker of the cluster could not load.
@@ -119,8 +119,18 @@ func (svc *Modules) checkSupported(ctx context.Context, name string, info module
 }
 
 // Modules implements broker.Broker.Modules.
-func (svc *Modules) Modules(context.Context) ([]api.Module, error) {
-	return shape.List(svc.Meta.Image().Modules(), shape.Module), nil
+func (svc *Modules) Modules(ctx context.Context) ([]api.Module, error) {
+	return svc.describeAll(ctx, svc.Meta.Image().Modules()), nil
+}
+
+func (svc *Modules) describe(ctx context.Context, m *metadata.Module) *api.Module {
+	described := shape.Module(m)
+	described.Builtin, _ = svc.Loader.Builtin(ctx, m.SHA256) // an unavailable module is an unknown one
+	return described
+}
+
+func (svc *Modules) describeAll(ctx context.Context, all []*metadata.Module) []api.Module {
+	return shape.List(all, func(m *metadata.Module) *api.Module { return svc.describe(ctx, m) })
 }
 
 // Module implements broker.Broker.Module.
@@ -130,7 +140,7 @@ func (svc *Modules) Module(ctx context.Context, name string, version int) (*api.
 		return nil, err
 	}
 	if m != nil {
-		return shape.Module(m), nil
+		return svc.describe(ctx, m), nil
 	}
 	if version == 0 {
 		return nil, remedy.UploadModule.New(errcode.UnknownModule, "there is no module %q", name)
@@ -143,7 +153,7 @@ func (svc *Modules) ModuleVersions(ctx context.Context, name string) ([]api.Modu
 	if _, err := svc.Module(ctx, name, 0); err != nil {
 		return nil, err
 	}
-	return shape.List(svc.Meta.Image().ModuleVersions(name), shape.Module), nil
+	return svc.describeAll(ctx, svc.Meta.Image().ModuleVersions(name)), nil
 }
 
 // ModuleLogs implements broker.Broker.ModuleLogs.

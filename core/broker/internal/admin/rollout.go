@@ -25,8 +25,8 @@ func (svc *Transforms) RollbackSpec(
 		return spec, 0, err
 	}
 	target, err := revisionBefore(image, topicName, uint64(version))
-	if kept := image.RetiredPipelines(topicName); current == 0 && len(kept) > 0 && kept[len(kept)-1].AllWrites {
-		spec.AllWrites = new(true)
+	if kept := image.RetiredPipelines(topicName); current == 0 && len(kept) > 0 {
+		spec.AllWrites = new(kept[len(kept)-1].AllWrites)
 	}
 	spec.Stages = shape.Stages(target.Stages)
 	return spec, current, err

@@ -77,7 +77,7 @@ func (s sandbox) view(name, topic string, stages ...api.Stage) {
 
 func (s sandbox) derive(topic, output string, stages ...api.Stage) {
 	s.t.Helper()
-	_, _, err := s.PutDerivation(s.t.Context(), output, api.DerivationSpec{Topic: topic, Output: output, Stages: stages}, nil)
+	_, _, err := s.PutDerivation(broker.AllowMixed(s.t.Context()), output, api.DerivationSpec{Topic: topic, Output: output, Stages: stages}, nil)
 	s.check(err)
 }
 

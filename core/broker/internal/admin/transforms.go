@@ -28,6 +28,8 @@ type Transforms struct {
 	Topics  *Topics
 
 	Accounts *Accounts
+	// Commit is reconcile.Proposer.Serve for a change of stages, which it checks against the rest of the flow.
+	Commit func(context.Context, metadata.Command) (metadata.Result, error)
 }
 
 // On returns a service whose commands are checked against metadata that is not committed.
@@ -43,7 +45,7 @@ func (svc *Transforms) SetPipeline(ctx context.Context, topicName string, spec a
 	if err != nil {
 		return nil, false, err
 	}
-	r, err := svc.Changes.Serve(ctx, c, "")
+	r, err := svc.Commit(ctx, c)
 	return shape.Pipeline(r.Pipeline), r.Created, err
 }
 
@@ -67,6 +69,9 @@ func (svc *Transforms) PipelineCommand(
 	svc.agreeOnJoins(ctx, slices.Concat(stages, tried))
 	if c.NewTopics, err = svc.Topics.missingDeadLetterTopics(svc.Loader.Image(), topicName, slices.Concat(stages, tried)); err != nil {
 		return c, err
+	}
+	if spec.AllWrites == nil && svc.Loader.Image().Pipeline(topicName) == nil {
+		spec.AllWrites = new(svc.Meta.Image().AgreedVersion() >= metadata.StateVersion)
 	}
 	if all := spec.AllWrites; all != nil && !*all && svc.Meta.Image().AgreedVersion() < metadata.StateVersion {
 		spec.AllWrites = nil // no pipeline has the option, and older brokers could not read the command
@@ -147,7 +152,7 @@ func loaded(p *transform.Pipeline) (problem string, failures []api.StageFailures
 
 // DeletePipeline implements broker.Broker.DeletePipeline.
 func (svc *Transforms) DeletePipeline(ctx context.Context, topicName string, expected *uint64) error {
-	_, err := svc.Changes.Serve(ctx, metadata.DeletePipeline{Topic: topicName, Expected: expected, Retire: true}, "")
+	_, err := svc.Commit(ctx, metadata.DeletePipeline{Topic: topicName, Expected: expected, Retire: true})
 	return err
 }
 
@@ -157,7 +162,7 @@ func (svc *Transforms) PutView(ctx context.Context, name string, spec api.ViewSp
 	if err != nil {
 		return nil, false, err
 	}
-	r, err := svc.Changes.Serve(ctx, c, "")
+	r, err := svc.Commit(ctx, c)
 	return shape.View(r.View), r.Created, err
 }
 

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"context"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -8,7 +9,6 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/schema"
-	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -43,6 +43,7 @@ type changeset struct {
 	before, after version
 	changes       map[flow.Node]change
 	exposures     []exposure
+	kept          []keptState
 	guards        map[string][]metadata.Guard // by topic; see findGuards
 	pipelines     []string                    // the changed ones
 	// named is the old flow without the assumed routes of the pipelines in routers.
@@ -54,14 +55,20 @@ type changeset struct {
 type version struct {
 	*metadata.Image
 	graph *flow.Graph
+	// plugin returns the built-in plugin of a stage, or "".
+	plugin func(metadata.Stage) string
 }
 
-func compare(before, after *metadata.Image) *changeset {
-	s := &changeset{
-		before: version{before, flows.Of(before)}, after: version{after, flows.Of(after)},
-		changes: map[flow.Node]change{},
-	}
-	diff := metadata.Diff(before, after)
+func (s *Service) versionOf(ctx context.Context, image *metadata.Image) version {
+	return version{image, flows.Of(image), func(stage metadata.Stage) string {
+		name, _ := s.Derivations.Transforms.Loader.Builtin(ctx, image.Module(stage.Module, stage.Version).SHA256)
+		return name // an unavailable module is an unknown one
+	}}
+}
+
+func compare(before, after version) *changeset {
+	s := &changeset{before: before, after: after, changes: map[flow.Node]change{}}
+	diff := metadata.Diff(before.Image, after.Image)
 	s.pipelines = diff.Pipelines
 	for _, name := range diff.Pipelines {
 		s.changeTopic(name)
@@ -86,6 +93,7 @@ func compare(before, after *metadata.Image) *changeset {
 		}
 	}
 	s.compareConnectors()
+	s.findKeptStates()
 	s.findExposures(false)
 	s.findGuards()
 	s.addForks()
@@ -208,11 +216,6 @@ func (v version) stages(n flow.Node) []metadata.Stage {
 		return slices.Concat(p.Stages, p.Candidate.Stages)
 	}
 	return p.Stages
-}
-
-// plugin returns the built-in plugin of a stage, or "".
-func (v version) plugin(s metadata.Stage) string {
-	return builtin.Name(v.Module(s.Module, s.Version).SHA256)
 }
 
 // stepOf returns the step that a node belongs to.

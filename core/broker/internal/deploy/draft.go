@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -43,6 +44,21 @@ func (d *Draft) AddLate(ctx context.Context, build func(context.Context) (metada
 		d.entries[len(d.entries)-1].rebuild = build
 	}
 	return err
+}
+
+// Staged returns the pipelines, views and derivations that the commands set.
+func (d *Draft) Staged() (nodes []flow.Node) {
+	for _, e := range d.entries {
+		switch c := e.command.(type) {
+		case metadata.SetPipeline:
+			nodes = append(nodes, flow.Pipeline.Named(c.Topic))
+		case metadata.PutView:
+			nodes = append(nodes, flow.View.Named(c.Name))
+		case metadata.PutDerivation:
+			nodes = append(nodes, flow.Derivation.Named(c.Name))
+		}
+	}
+	return nodes
 }
 
 func (d *Draft) commands() (all metadata.Commands) {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -18,24 +17,13 @@ import (
 // growthStall is how long a writer may take to stop before Grow gives up.
 const growthStall = 10 * time.Second
 
-// Grow adds partitions in a deployment of its own. It waits for another deployment as long as a lease can outlast its client.
+// Grow adds partitions in a deployment of its own.
 func (s *Service) Grow(ctx context.Context, principal string, caller Caller, c metadata.AlterTopic) error {
 	draft := &Draft{Image: s.Meta.Image()}
 	if err := draft.Add(c); err != nil { // a refused command must not hold anything
 		return err
 	}
-	// The lease bypasses Changes, so that the audit log shows only the change of the topic.
-	until, begin := time.Now().Add(s.Limits.Lease+time.Second), metadata.BeginDeployment{Principal: principal}
-	lease, err := s.Meta.Propose(ctx, begin)
-	for polls := backoff.New(firstPoll, lastPoll); errcode.Is(err, errcode.VersionConflict) && time.Now().Before(until) && polls.Wait(ctx.Done()); {
-		if s.deployments().Active() == nil {
-			lease, err = s.Meta.Propose(ctx, begin)
-		}
-	}
-	if err == nil {
-		err = s.Switch(ctx, Request{ID: lease.Deployment.ID, Draft: draft, Stall: growthStall, Caller: caller})
-		_, _ = s.Meta.Propose(s.Lifetime, metadata.EndDeployment{ID: lease.Deployment.ID}) // otherwise it expires
-	}
+	err := s.switchAlone(ctx, principal, Request{Draft: draft, Stall: growthStall, Caller: caller})
 	if errcode.Is(err, errcode.VersionConflict) || errcode.Is(err, errcode.DeploymentBlocked) {
 		return errcode.New(errcode.Overloaded, "cannot add partitions now: %s", errcode.From(err).Detail)
 	}

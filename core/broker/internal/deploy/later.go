@@ -143,7 +143,7 @@ func (s unmaskedSearch) ends(ctx context.Context, topic string) (_ []int64, err 
 		if _, err := s.Changes.Propose(ctx, note); err != nil {
 			return nil, err
 		}
-		s.set, err = s.compare()
+		s.set, err = s.compare(ctx)
 		return found.Ends, err
 	}
 	return nil, nil

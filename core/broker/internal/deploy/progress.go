@@ -13,7 +13,6 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -89,7 +88,7 @@ func (s *Service) reports(ctx context.Context, steps []flow.Node, goals map[flow
 // position is 0.
 func (s *Service) ReaderOffsets(ctx context.Context, t *metadata.Topic) (all [][]int64) {
 	image := s.Meta.Image()
-	v := version{image, flows.Of(image)}
+	v := s.versionOf(ctx, image)
 	readers := v.graph.Downstream(func(e flow.Edge) bool { return e.Kind == flow.Read }, flow.Topic.Named(t.Name))
 	readers = v.withInputs(slices.DeleteFunc(readers, func(n flow.Node) bool { return !isReader(n) })...)
 	if readers = slices.DeleteFunc(readers, func(n flow.Node) bool { return v.topicOf(n).ID != t.ID }); len(readers) == 0 {
@@ -121,10 +120,10 @@ func (s *Service) knownEnds(ctx context.Context, t *metadata.Topic) []int64 {
 	return ends
 }
 
-// empty reports whether a topic certainly has no records. With ever, it must never have had one.
-func (s *Service) empty(ctx context.Context, t *metadata.Topic, ever bool) bool {
+// empty reports whether a topic certainly has no records.
+func (s *Service) empty(ctx context.Context, t *metadata.Topic) bool {
 	starts, err := s.Reader.Offsets(ctx, t, fetch.OffsetSpec{At: fetch.OffsetEarliest})
-	if err != nil || ever && slices.Max(starts) > 0 {
+	if err != nil {
 		return false
 	}
 	ends, err := s.ends(ctx, t)

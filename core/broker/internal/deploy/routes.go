@@ -38,7 +38,8 @@ func (v version) withAssumedRoutes(changed []flow.Node, selected func(flow.Node)
 	if len(routers) == 0 {
 		return v, nil
 	}
-	return version{v.Image, v.graph.Assuming(func(n flow.Node) bool { return slices.Contains(routers, n) }, v.topicsAbove(changed))}, routers
+	v.graph = v.graph.Assuming(func(n flow.Node) bool { return slices.Contains(routers, n) }, v.topicsAbove(changed))
+	return v, routers
 }
 
 // topicsAbove returns the writable topics at or above some nodes. A route to any other topic leads to no change.

@@ -28,6 +28,11 @@ func (s *changeset) schedule() (rounds []round) {
 	for n, c := range s.changes {
 		p.choose(n, c)
 	}
+	for _, k := range s.kept {
+		if !k.allowed {
+			p.hold[k.derivation] = true
+		}
+	}
 	steps := maps.Clone(p.drain)
 	maps.Copy(steps, p.hold)
 	sorted := slices.SortedFunc(maps.Keys(steps), flow.Node.Compare)

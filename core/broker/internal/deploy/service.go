@@ -19,6 +19,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
+	"github.com/wasmill/wasmill/core/broker/internal/derivestate"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/sinks"
@@ -48,6 +49,7 @@ type Service struct {
 	Reader      *fetch.Reader
 	Derivations *admin.Derivations
 	Sinks       *sinks.Service
+	States      *derivestate.Reader
 	Limits      Limits
 	Logger      *slog.Logger
 	Lifetime    context.Context // of the broker

@@ -10,7 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
-// Views, tables, state and steps that start in the past use records long after they were written, so no drain separates
+// Views, tables and steps that start in the past use records long after they were written, so no drain separates
 // the two flows there. Data that both flows hide is exposed if the writer begins to hide it while the reader ceases to. A
 // switch is refused if one of the two changes what it hides, and the other changes at all. Any module that is not built in
 // may hide anything.
@@ -22,8 +22,6 @@ type exposure struct {
 	evident        bool   // the reader loses a rule or a whole module, not only a version or a configuration
 	// topics are those between the two steps. Nothing is exposed while they are empty.
 	topics []*metadata.Topic
-	// inState means that the records count even if the topics no longer have them.
-	inState bool
 }
 
 // findExposures also has their writers held, so that an empty topic stays empty. assumed means that the flows have
@@ -51,8 +49,8 @@ type rewrite struct {
 	*changeset
 	step     flow.Node
 	old, now effects
-	// The steps that have its old records: directly, through a table of the new flow, and through state.
-	written, viaTables, viaState map[flow.Node]bool
+	// The steps that have its old records: directly, and through a table of the new flow.
+	written, viaTables map[flow.Node]bool
 }
 
 // rewriteOf returns nil for a step that writes the same records as before. steps are all changed steps.
@@ -60,7 +58,7 @@ func (s *changeset) rewriteOf(n flow.Node, steps []flow.Node) *rewrite {
 	if !s.changes[n].existed || n.Kind == flow.View {
 		return nil
 	}
-	w := &rewrite{changeset: s, step: n, old: s.before.effects(n), now: s.after.effects(n), viaState: map[flow.Node]bool{}}
+	w := &rewrite{changeset: s, step: n, old: s.before.effects(n), now: s.after.effects(n)}
 	w.written = s.before.reached(n)
 	if n.Kind == flow.Topic && !s.before.guardsAll(n) && s.after.guardsAll(n) {
 		w.old = nil // some stored records have not passed the pipeline
@@ -75,11 +73,6 @@ func (s *changeset) rewriteOf(n flow.Node, steps []flow.Node) *rewrite {
 		return nil
 	}
 	w.viaTables = s.after.behindTables(w.written)
-	for step := range w.written {
-		if s.before.emitsState(step) {
-			maps.Copy(w.viaState, s.after.below(flow.Carries, step))
-		}
-	}
 	return w
 }
 
@@ -102,13 +95,6 @@ func (w *rewrite) writesAny(steps map[flow.Node]bool) bool {
 func (v version) guardsAll(topic flow.Node) bool {
 	p := v.Pipeline(topic.Name)
 	return p != nil && p.AllWrites
-}
-
-// emitsState reports whether a step may write parts of records that it has processed earlier.
-func (v version) emitsState(n flow.Node) bool {
-	return slices.ContainsFunc(v.stages(n), func(s metadata.Stage) bool {
-		return v.plugin(s) == "aggregate" || v.plugin(s) == "join" || v.plugin(s) == "" && s.StateName != ""
-	})
 }
 
 // exposureAt says what a changed step may reveal. Its field risk is empty if that is nothing.
@@ -148,11 +134,6 @@ func (w *rewrite) exposureAt(reader flow.Node) exposure {
 			gained = w.now.hiddenBeyond(slices.Concat(w.old, now), concealers, effect.selectsWithin)
 		}
 		return exposure{risk: exposing(gained)}
-	case w.viaState[reader] && gained != "":
-		return exposure{risk: exposing(lost), evident: evident, inState: true}
-	case w.written[reader] && w.before.emitsState(reader) && gained != "": // a stateful stage may change itself
-		builtIn := func(e effect) bool { return e.plugin != "" }
-		return exposure{risk: exposing(old.those(builtIn).hiddenBeyond(now, concealers, effect.selectsWithin)), inState: true}
 	}
 	return exposure{}
 }
@@ -214,9 +195,6 @@ func (w *rewrite) topicsAbove(reader flow.Node) (topics []*metadata.Topic) {
 			topics = append(topics, w.before.Topic(n.Name))
 		}
 	}
-	if w.step.Kind == flow.Derivation && w.before.emitsState(w.step) {
-		topics = append(topics, w.before.topicsOf(w.step)...)
-	}
 	return topics
 }
 
@@ -227,7 +205,7 @@ func (w *rewrite) drainedFor(view, topic flow.Node) bool {
 	}
 	above := w.after.graph.Upstream(flow.Any, view)
 	return !slices.ContainsFunc(w.after.graph.From(topic), func(e flow.Edge) bool {
-		drained := e.Kind == flow.Read && e.To.Kind == flow.Derivation && w.before.reached(e.To)[view] && !w.before.emitsState(e.To)
+		drained := e.Kind == flow.Read && e.To.Kind == flow.Derivation && w.before.reached(e.To)[view]
 		return e.To == view || slices.Contains(above, e.To) && !drained
 	})
 }
@@ -235,21 +213,18 @@ func (w *rewrite) drainedFor(view, topic flow.Node) bool {
 // checkStored refuses the exposures of stored records.
 func (w *switchover) checkStored(ctx context.Context) error {
 	for _, e := range w.set.exposures {
-		if w.allowed(e.reader) || !slices.ContainsFunc(e.topics, func(t *metadata.Topic) bool { return !w.empty(ctx, t, e.inState) }) {
+		if w.allowed(e.reader) || !slices.ContainsFunc(e.topics, func(t *metadata.Topic) bool { return !w.empty(ctx, t) }) {
 			continue
 		}
-		writer, place := e.writer, "the stored records"
+		writer := e.writer
 		if writer.Kind == flow.Topic {
 			writer.Kind = flow.Pipeline
-		}
-		if e.inState {
-			place = "the state that comes from the records"
 		}
 		remedy := fmt.Sprintf("change %s first, and this step when they are gone", writer)
 		if w.set.changes[e.reader].fromPast {
 			remedy += ", unless it can start from latest and reads no table that has them"
 		}
-		return w.blocked(ctx, e.reader, fmt.Sprintf("%s in %s that the old version of %s wrote: %s", e.risk, place, writer, remedy), "")
+		return w.blocked(ctx, e.reader, fmt.Sprintf("%s in the stored records that the old version of %s wrote: %s", e.risk, writer, remedy), "")
 	}
 	return w.checkNewDerivations(ctx)
 }

@@ -48,7 +48,6 @@ func TestStoredRecordsAreNotExposed(t *testing.T) {
 		rename = `rename {"fields":{"mail":"email"}}`
 		join   = `lookup {"table":"mid","key":"key","fields":["id"]}`
 		wider  = `lookup {"table":"mid","key":"key","fields":["id","email"]}`
-		count  = `aggregate {"by":"value.email","size":"1h"}`
 	)
 	type flow = []api.DeploymentChange
 	fill := func(texts ...string) api.DeploymentChange { return derivation("in", "mid", stages(texts...)) }
@@ -84,7 +83,6 @@ func TestStoredRecordsAreNotExposed(t *testing.T) {
 		"a new sink":                 {flow{fill("pass")}, flow{fill(mask), {Kind: "sink", Name: "s", Connector: &sink, Paused: new(true)}}, "s"},
 		"a module leaves a join":     {flow{fill("pass"), joins(wider, "custom")}, flow{fill("custom"), joins(wider)}, "out"},
 		"a join takes a masked part": {flow{fill("pass"), joins(join)}, flow{fill(mask), joins(wider)}, "out"},
-		"a mask moves past a window": {flow{fill(count), publish("d", "", mask)}, flow{fill(mask, count), publish("d", "", "pass")}, "d"},
 
 		"both steps lose a mask":      {flow{fill(`redact {"mask":["id","name"]}`), show(mask)}, flow{fill(`redact {"mask":["id"]}`), show("pass")}, ""},
 		"a filter enters a view":      {flow{fill(`filter {"keep":"value.id > 0"}`), show(`custom {"v":1}`)}, flow{fill("pass"), show(`custom {"v":2}`, filter)}, ""},
@@ -107,9 +105,7 @@ func TestStoredRecordsAreNotExposed(t *testing.T) {
 			if _, err := b.ProduceRecords(t.Context(), "in", []broker.InputRecord{row}); err != nil {
 				t.Fatal(err)
 			}
-			if c.old[0].Derivation.Stages[0].Module != "aggregate" { // its window is still open
-				brokertest.ReadN(t, b, "mid", 0, 1)
-			}
+			brokertest.ReadN(t, b, "mid", 0, 1)
 			if c.refused == "" {
 				deploy(t, b, c.now...)
 				return

@@ -82,13 +82,16 @@ func (s *Service) Switch(ctx context.Context, r Request) error {
 }
 
 func (w *switchover) run(ctx context.Context) (err error) {
-	if w.set, err = w.compare(); err != nil {
+	if w.set, err = w.compare(ctx); err != nil {
 		return err
 	}
 	if err := w.checkEarlierMoves(ctx); err != nil {
 		return err
 	}
 	if err := w.checkStored(ctx); err != nil {
+		return err
+	}
+	if err := w.checkKeptStates(ctx); err != nil {
 		return err
 	}
 	command := metadata.SwitchFlow{ID: w.ID, Commands: w.Draft.commands()}
@@ -123,13 +126,20 @@ func (w *switchover) run(ctx context.Context) (err error) {
 	return err
 }
 
-func (w *switchover) compare() (*changeset, error) {
+func (w *switchover) compare(ctx context.Context) (*changeset, error) {
 	before := w.Meta.Image()
 	after, err := w.Draft.applyTo(before)
 	if err != nil {
 		return nil, err
 	}
-	return compare(before, after), nil
+	set := compare(w.versionOf(ctx, before), w.versionOf(ctx, after))
+	for i, k := range set.kept {
+		set.kept[i].allowed = w.allowed(k.derivation) || w.allowed(k.cause)
+	}
+	if w.restartRenamed(set.kept) {
+		return w.compare(ctx)
+	}
+	return set, nil
 }
 
 // renewHolds keeps the lease while there are holds. A client's renewals do not.
@@ -189,7 +199,7 @@ func (w *switchover) quiesce(ctx context.Context) error {
 			return err
 		}
 	}
-	now, err := w.compare()
+	now, err := w.compare(ctx)
 	if err != nil {
 		return err
 	}
@@ -203,6 +213,9 @@ func (w *switchover) quiesce(ctx context.Context) error {
 	}
 	w.set = now
 	if err := w.checkStored(ctx); err != nil { // an empty topic may have got records before the holds
+		return err
+	}
+	if err := w.checkKeptStates(ctx); err != nil {
 		return err
 	}
 	if err := w.Draft.rebuildLate(ctx); err != nil {

@@ -11,7 +11,6 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -164,7 +163,7 @@ func (s *Service) CheckStart(ctx context.Context, image *metadata.Image, derivat
 	if d := image.Derivation(derivation); d == nil || !slices.ContainsFunc(d.Sources(), hasUnmasked) {
 		return nil
 	}
-	problem, err := s.exposureFrom(ctx, version{image, flows.Of(image)}, derivation, start)
+	problem, err := s.exposureFrom(ctx, s.versionOf(ctx, image), derivation, start)
 	if problem == "" {
 		return err
 	}
@@ -177,7 +176,7 @@ func (w *switchover) checkNewDerivations(ctx context.Context) error {
 		if n.Kind != flow.Derivation || !w.set.changes[n].fromPast || w.allowed(n) {
 			continue
 		}
-		named := version{w.set.after.Image, flows.Of(w.set.after.Image)} // assumed routes lead nearly everywhere
+		named := w.versionOf(ctx, w.set.after.Image) // assumed routes lead nearly everywhere
 		problem, err := w.exposureFrom(ctx, named, n.Name, named.Derivation(n.Name).StartFrom)
 		if problem != "" {
 			return w.blocked(ctx, n, problem, "")

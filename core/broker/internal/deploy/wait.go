@@ -67,7 +67,7 @@ func (w *switchover) reachGoals(ctx context.Context, steps []flow.Node) error {
 // awaitStopped waits until held derivations and sinks have finished the records that they had begun.
 func (w *switchover) awaitStopped(ctx context.Context, steps []flow.Node) error {
 	steps = slices.DeleteFunc(w.set.before.withInputs(steps...), func(n flow.Node) bool {
-		return !isReader(stepOf(n)) || !w.set.changes[stepOf(n)].existed
+		return !isReader(stepOf(n)) || !w.set.changes[stepOf(n)].existed && !w.set.mustBeEmpty(stepOf(n))
 	})
 	return w.await(ctx, steps, "has not finished the records that it has begun", func(n flow.Node, r report) (left int64, problem string) {
 		if r.Delivers {
@@ -136,10 +136,12 @@ const pausedWait = 2 * time.Second
 
 func (w *switchover) allowed(n flow.Node) bool { return slices.Contains(w.AllowMixed, n.Name) }
 
-// skips reports whether the switch does not wait for a step. One that may be allowed only because of stored records is
-// still drained if that is possible.
+// skips reports whether the switch does not wait for a step. One that may be allowed only because of stored records or
+// state is still drained if that is possible.
 func (w *switchover) skips(n flow.Node) bool {
-	return w.allowed(n) && (w.abandoned[n] || !slices.ContainsFunc(w.set.exposures, func(e exposure) bool { return e.reader == stepOf(n) }))
+	stored := slices.ContainsFunc(w.set.exposures, func(e exposure) bool { return e.reader == stepOf(n) }) ||
+		slices.ContainsFunc(w.set.kept, func(k keptState) bool { return k.derivation == stepOf(n) || k.cause == stepOf(n) })
+	return w.allowed(n) && (w.abandoned[n] || !stored)
 }
 
 // blocked returns the refusal of a switch because of one step. cause can quote a record.

@@ -54,11 +54,9 @@ func (r *Reader) Read(ctx context.Context, d *metadata.Derivation, q api.StateQu
 	if q.Limit < 0 || q.Limit > maxLimit || q.Key != nil && len(q.Prefix) > 0 {
 		return nil, errcode.New(errcode.InvalidRequest, "read the state: give a key or a prefix, and a limit of at most %d", maxLimit)
 	}
-	steps := d.Steps()
-	d = steps[len(steps)-1]
-	source, _, err := r.Catalog.Source(d.Topic)
-	if err != nil { // the source of a derivation exists
-		return nil, errcode.New(errcode.NotLeaderOrFollower, "this broker has not opened topic %q yet; retry", d.Topic)
+	d, source, err := r.statefulStep(d)
+	if err != nil {
+		return nil, err
 	}
 	first, last := int32(0), source.Meta.Partitions-1
 	if q.Partition != nil {
@@ -92,6 +90,36 @@ func (r *Reader) Read(ctx context.Context, d *metadata.Derivation, q api.StateQu
 			query.Limit = 0
 		}
 	}
+}
+
+// statefulStep returns the step of a derivation that keeps its state, and the source of that step.
+func (r *Reader) statefulStep(d *metadata.Derivation) (*metadata.Derivation, *catalog.TopicState, error) {
+	steps := d.Steps()
+	d = steps[len(steps)-1]
+	source, _, err := r.Catalog.Source(d.Topic)
+	if err != nil { // the source of a derivation exists
+		return nil, nil, errcode.New(errcode.NotLeaderOrFollower, "this broker has not opened topic %q yet; retry", d.Topic)
+	}
+	return d, source, nil
+}
+
+// Usage says what a stage has in the state of any partition.
+type Usage struct{ Values, Timers bool }
+
+// Usage examines the state of a stage as of the last checkpoints.
+func (r *Reader) Usage(ctx context.Context, d *metadata.Derivation, stage metadata.Stage) (u Usage, _ error) {
+	d, source, err := r.statefulStep(d)
+	if err != nil {
+		return u, err
+	}
+	for number := range source.Meta.Partitions {
+		page, err := r.page(ctx, source, derive.StateQuery{ID: d.ID, Partition: number, Stage: stage.StateName})
+		if err != nil {
+			return u, err
+		}
+		u.Values, u.Timers = u.Values || page.More, u.Timers || page.Timers
+	}
+	return u, nil
 }
 
 // findStage returns the stateful stage with an id. A module's name, or no name, is enough if it selects one stage. If the

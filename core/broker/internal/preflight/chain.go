@@ -124,8 +124,12 @@ func (k *check) runChain(ctx context.Context, spec transform.Spec, input []batch
 		if err != nil {
 			return stages, err
 		}
-		s := k.newStage(trial, k.formatOf(ctx, recordsOf(input), expected))
+		s := k.newStage(ctx, trial, k.formatOf(ctx, recordsOf(input), expected))
 		s.afterSplit = split
+		s.afterJoin = slices.ContainsFunc(stages, func(earlier *stage) bool { return earlier.builtin == "join" })
+		if k.observes {
+			s.fields = observe(recordsOf(input))
+		}
 		s.examineInput(ctx)
 		input, err = s.run(ctx, input)
 		trial.Close()

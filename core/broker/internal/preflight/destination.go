@@ -3,10 +3,10 @@ package preflight
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
@@ -38,6 +38,9 @@ func (s *stage) destination(topic string) *destination {
 // observe notes where the outputs of a run went.
 func (s *stage) observe(run *admin.TrialRun) {
 	s.records += len(run.Records)
+	for name, count := range run.Notes.Metrics {
+		s.counted[name] = s.counted[name] || count > 0
+	}
 	s.oversized = append(s.oversized, run.Oversized...)
 	var previous *pipeline.Emitted
 	note := func(e *pipeline.Emitted) {
@@ -63,20 +66,9 @@ func (s *stage) observe(run *admin.TrialRun) {
 }
 
 // configuredRoutes returns the other topics that the configuration of a built-in plugin names.
-func (s *stage) configuredRoutes() (topics []string) {
-	var config struct {
-		Routes    []struct{ To string }
-		Otherwise string
-		LateTopic string `json:"late_topic"`
-	}
-	if !slices.Contains([]string{"route", "cel", "aggregate", "join"}, s.builtin) || json.Unmarshal(s.Stage.Config, &config) != nil {
-		return nil
-	}
-	for _, r := range config.Routes {
-		topics = append(topics, r.To)
-	}
-	return slices.DeleteFunc(append(topics, config.Otherwise, config.LateTopic), func(topic string) bool {
-		return topic == "" || topic == s.Output || topic == s.Topic && s.Place == abi.PlaceView
+func (s *stage) configuredRoutes() []string {
+	return slices.DeleteFunc(builtin.Routes(s.builtin, s.Stage.Config), func(topic string) bool {
+		return topic == s.Output || topic == s.Topic && s.Place == abi.PlaceView
 	})
 }
 

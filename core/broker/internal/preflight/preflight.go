@@ -1,6 +1,6 @@
 // Package preflight checks the stages of a pipeline, view or derivation before they are set. It compares them with the
 // schemas and settings of their topics, and dry-runs them on recent records. It changes nothing, and its findings
-// are neither stored nor logged, because they can quote records.
+// are neither stored nor logged, because they can quote records. Findings are warnings; a mistake refuses the change.
 package preflight
 
 import (
@@ -14,9 +14,11 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/schema/registry"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/wasm/abi"
 )
 
 // maxFindings bounds the findings of one stage.
@@ -38,6 +40,7 @@ type Caller interface {
 	SeesRecords(ctx context.Context, topic string) bool
 	SeesTopic(ctx context.Context, topic string) bool
 	SeesSubject(ctx context.Context, subject string) bool
+	SeesStages(ctx context.Context, n flow.Node) bool
 }
 
 // Checker checks stages. It is safe for concurrent use.
@@ -87,7 +90,7 @@ func (c *Checker) Inspect(ctx context.Context, trial *admin.Trial, run *admin.Tr
 	if active := c.Image().Pipeline(trial.Topic); trial.First && (active == nil || !convertsInput(trial.Place, active.Stages)) {
 		declared = k.declaredFormat(ctx, run.Records)
 	}
-	s := k.newStage(trial, k.formatOf(ctx, run.Records, declared))
+	s := k.newStage(ctx, trial, k.formatOf(ctx, run.Records, declared))
 	s.examineInput(ctx)
 	s.observe(run)
 	s.examineOutput(ctx)
@@ -100,6 +103,10 @@ type check struct {
 	topic   string // the source
 	schemas schemas
 	gaps    findings // what could not be checked
+	// observes makes a dry run note the fields of each stage's input.
+	observes bool
+	// mixedInputs means that only some inputs of the derivation have a schema.
+	mixedInputs bool
 }
 
 func (c *Checker) begin(topic string) *check {
@@ -108,25 +115,42 @@ func (c *Checker) begin(topic string) *check {
 	return k
 }
 
-// checkInputs is check for each source.
+// checkInputs runs a check for each source.
 func (c *Checker) checkInputs(ctx context.Context, spec transform.Spec) (found []string) {
 	if len(spec.Inputs) == 0 {
-		return c.check(ctx, spec)
+		return c.begin(spec.Topic).run(ctx, spec)
 	}
+	mixed := c.mixesFormats(ctx, spec.Inputs)
 	for _, in := range spec.Inputs {
-		spec.Topic = in.Topic
-		for _, text := range c.check(ctx, spec) {
+		k := c.begin(in.Topic)
+		spec.Topic, k.mixedInputs = in.Topic, mixed
+		for _, text := range k.run(ctx, spec) {
 			found = append(found, "input "+in.Topic+": "+text)
 		}
 	}
 	return found
 }
 
-func (c *Checker) check(ctx context.Context, spec transform.Spec) (found []string) {
-	k := c.begin(spec.Topic)
+// mixesFormats reports whether some inputs have a schema, and others are not known to have one.
+func (c *Checker) mixesFormats(ctx context.Context, inputs []metadata.Input) bool {
+	ctx, cancel := context.WithTimeout(ctx, c.Limits.Sample)
+	defer cancel()
+	var framed, plain bool
+	for _, in := range inputs {
+		k := c.begin(in.Topic)
+		sample, release := k.readSample(ctx, abi.PlaceDerivation)
+		records := recordsOf(sample)
+		f := k.formatOf(ctx, records, k.declaredFormat(ctx, records))
+		release()
+		framed, plain = framed || f.framed, plain || f.plain || !f.framed
+	}
+	return framed && plain
+}
+
+func (k *check) run(ctx context.Context, spec transform.Spec) (found []string) {
 	sample, release := k.readSample(ctx, spec.Place)
 	defer release()
-	ctx, cancel := context.WithTimeout(ctx, c.Limits.Check)
+	ctx, cancel := context.WithTimeout(ctx, k.Limits.Check)
 	defer cancel()
 	if spec.Candidate == nil || !k.isActive(spec) { // findings about the active stages must not block their replacement
 		found = k.checkStages(ctx, spec, sample, "stage")
@@ -148,11 +172,12 @@ func (k *check) isActive(spec transform.Spec) bool {
 
 // config returns the settings of a topic, if it exists and the caller may describe it.
 func (k *check) config(ctx context.Context, topic string) (_ metadata.TopicConfig, ok bool) {
-	t, err := k.Reader.UserTopic(topic)
-	if err != nil || !k.Caller.SeesTopic(ctx, topic) {
+	t := k.Image().Topic(topic)
+	if t == nil || catalog.RefuseInternal(topic) != nil || !k.Caller.SeesTopic(ctx, topic) {
 		return metadata.TopicConfig{}, false
 	}
-	return t.Config, true
+	config, err := metadata.ParseExtendedConfig(t.Config)
+	return config, err == nil
 }
 
 // findings is a bounded list without duplicates.

@@ -35,6 +35,7 @@ func TestStagesAreComparedWithSchemas(t *testing.T) {
 	f.want(f.pipeline("paid", redact(mask, false)), `^stage 0 \(my-redact@1\): .*`+missingDecode)
 	f.want(f.pipeline("paid", redact(mask, true), redact(mask, false)), "^stage 1 .*"+missingDecode)
 	f.want(f.pipeline("paid", redact(`{"mask":["card","crad"]}`, true)), `has no field "crad"; correct the path.*card`)
+	f.refused(f.tryPipeline("paid", redact(`{"mask":["crad"]}`, true)), `"crad" hides nothing.*mask "card" instead`)
 	f.register("paid-value", "pan")
 	f.want(f.pipeline("paid", redact(`{"mask":["card","pan"]}`, true)))
 
@@ -48,7 +49,7 @@ func TestStagesAreComparedWithSchemas(t *testing.T) {
 
 	f.topic("copied") // only its records have a schema
 	f.produce("copied", value)
-	f.want(f.view("copied", redact(`{"mask":["pan"]}`, true)), `has no field "pan"`)
+	f.refused(f.tryView("copied", redact(`{"mask":["pan"]}`, true)), `"pan" hides nothing.*add the field to the schema`)
 	f.want(f.view("copied", commands), missingDecode)
 
 	f.register("other-value", "id")
@@ -236,7 +237,7 @@ func TestHiddenSchemasAreNotRevealed(t *testing.T) {
 	ann := fixture{b, t, login(created.Token)}
 
 	stage := admin.plugin("redact")(`{"mask":["salaty"]}`, true)
-	admin.want(admin.view("in", stage), `no field "salaty".*salary`)
+	admin.refused(admin.tryView("in", stage), `"salaty" hides nothing.*salary`)
 	ann.want(ann.view("in", stage), "^could not try the stages on all records: a schema does not exist, or the caller may not read it$")
 	ann.want(ann.view("in", commands), missingDecode)
 	v, err := b.View(ann.ctx, "in-view")

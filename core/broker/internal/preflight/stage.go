@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
+	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
@@ -16,11 +17,14 @@ type stage struct {
 	check      *check
 	builtin    string // the name of the built-in plugin; empty for any other module
 	input      format
+	afterJoin  bool
 	afterSplit bool // its input has several records with the key of one source record
 
 	// What the runs have shown.
 	records      int
-	splits       bool // a record became several
+	fields       *schema.FieldTree // of the input, if the check observes them
+	counted      map[string]bool   // the metrics that the module has raised
+	splits       bool              // a record became several
 	destinations []*destination
 	oversized    []string
 	faults       []fault
@@ -28,8 +32,9 @@ type stage struct {
 	findings findings
 }
 
-func (k *check) newStage(trial *admin.Trial, input format) *stage {
-	return &stage{Trial: trial, check: k, builtin: builtin.Name(trial.SHA256), input: input}
+func (k *check) newStage(ctx context.Context, trial *admin.Trial, input format) *stage {
+	plugin, _ := k.Modules.Loader.Builtin(ctx, trial.SHA256) // a draft that is not stored is no built-in plugin
+	return &stage{Trial: trial, check: k, builtin: plugin, input: input, counted: map[string]bool{}}
 }
 
 // examineInput compares the stage's settings with the values that it gets.
@@ -63,11 +68,21 @@ func (s *stage) checkDecoding() {
 	case s.input.framed && s.builtin == "unwrap":
 		s.findings.add("the stage replaces a value by a part of it, which does not fit its schema; set encode=json or encode=subject:NAME")
 	case !s.Stage.Decode && s.input.framed && s.parsesValues():
-		s.findings.add("the values have a registered schema, but the stage does not decode them and gets binary data; set decode=true")
+		s.findings.add("the values have a registered schema, but the stage does not decode them and gets binary data; %s",
+			s.decodingRemedy("set decode=true"))
 	case s.Stage.Decode && s.input.plain && !s.input.assumed && !s.input.framed:
-		s.findings.add("the stage has decode=true, but the values have no registered schema; remove decode=true, " +
-			"or produce with a schema registry serializer")
+		s.findings.add("the stage has decode=true, but the values have no registered schema; %s",
+			s.decodingRemedy("remove decode=true, or produce with a schema registry serializer"))
 	}
+}
+
+// decodingRemedy returns the remedy for values of one format, unless the stage also gets values of the other. decode=true fails on
+// a value without a schema.
+func (s *stage) decodingRemedy(forOneFormat string) string {
+	if s.check.mixedInputs && !s.afterJoin || s.input.framed && s.input.plain {
+		return "set encode=json and no decode, because only some of the stage's values have a schema"
+	}
+	return forOneFormat
 }
 
 // output is the expected format of the values that the stage leaves in the topic.

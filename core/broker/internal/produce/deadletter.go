@@ -82,7 +82,7 @@ func (r *produceRequest) writeLetter(ctx context.Context, letter *record.Record,
 	if err != nil {
 		return err
 	}
-	deliveries, err := r.prepareLetter(ctx, outputs)
+	deliveries, err := r.prepareOutputs(ctx, outputs, partition.Append{})
 	if err != nil {
 		return err
 	}
@@ -144,7 +144,7 @@ func transformDeadLetter(
 		if l.Topic == "" {
 			return nil
 		}
-		if err := p.CheckRoute(l.Topic); err != nil {
+		if err := p.CheckRoute(l); err != nil {
 			return err
 		}
 		return outputs.Check(l)
@@ -161,21 +161,4 @@ func transformDeadLetter(
 		return nil, errcode.New(errcode.InvalidRecord, "the pipeline of topic %q %s the %s (message: %q)", in.Topic, v.Kind, what, v.Message)
 	}
 	return append(result.Routed, result.Own...), nil
-}
-
-// prepareLetter is prepareRoutes for the outputs of a dead letter. Those for the request's topic have passed its pipeline.
-func (r *produceRequest) prepareLetter(ctx context.Context, outputs []transform.Output) ([]delivery, error) {
-	deliveries := make([]delivery, len(outputs))
-	for i, o := range outputs {
-		if o.Topic.ID == r.topic.ID {
-			made := transform.Rewritten{Data: transform.Join(o.Batches), Written: sentRecords(o.Batches).Count}
-			deliveries[i] = delivery{Output: o, through: r.pipeline.InboundVersion(), made: made}
-			continue
-		}
-		var err error
-		if deliveries[i], err = r.inbound().receive(ctx, r.sender(partition.Append{}), o); err != nil {
-			return nil, err
-		}
-	}
-	return deliveries, nil
 }

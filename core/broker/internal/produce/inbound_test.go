@@ -54,7 +54,7 @@ func startInbound(t *testing.T) *brokertest.Broker {
 
 func setForAll(t *testing.T, b *brokertest.Broker, topic string, stages []api.Stage) *api.Pipeline {
 	t.Helper()
-	p, _, err := b.SetPipeline(t.Context(), topic, api.PipelineSpec{Stages: stages, AllWrites: new(true)}, nil)
+	p, _, err := b.SetPipeline(t.Context(), topic, api.PipelineSpec{Stages: stages}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -248,9 +248,9 @@ func TestCyclesThroughDestinationsEnd(t *testing.T) {
 		t.Error(e)
 	}
 
-	setForAll(t, b, other, byByte(0, ""))
+	setForAll(t, b, other, append(byByte(0, ""), byByte(0, "")...))
 	if result, _ := b.ProduceBatches(t.Context(), other, 0, brokertest.Batch(t, "x", "k")); len(result.Rejected) != 1 {
-		t.Errorf("a route to the pipeline's own topic: %+v", result)
+		t.Errorf("a route to the pipeline's own topic that skips a stage: %+v", result)
 	}
 
 	setForAll(t, b, other, byByte(1, "source"))
@@ -335,6 +335,7 @@ func wantWarnings(t *testing.T, got []string, want ...string) {
 func TestBypassWarnings(t *testing.T) {
 	b := startInbound(t)
 	set := func(topic string, spec api.PipelineSpec) []string {
+		spec.AllWrites = cmp.Or(spec.AllWrites, new(false))
 		p, _, err := b.SetPipeline(t.Context(), topic, spec, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -364,8 +365,13 @@ func TestBypassWarnings(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantWarnings(t, p.Warnings, "2 records from other topics have bypassed", routed, derived)
-	wantWarnings(t, setForAll(t, b, other, byByte(1, "")).Warnings)
-	wantWarnings(t, setForAll(t, b, "in", router.Stages).Warnings, letters, `the pipeline of topic "in" may route to "other"`)
+	wantWarnings(t, set(other, api.PipelineSpec{Stages: byByte(1, ""), AllWrites: new(true)}))
+	router.AllWrites = new(true)
+	wantWarnings(t, set("in", router), letters)
+	if _, _, err := b.PutDerivation(t.Context(), "feed", api.DerivationSpec{Topic: "source", Output: "in", Stages: byByte(2, "")}, nil); err != nil {
+		t.Fatal(err)
+	}
+	wantWarnings(t, set("in", router), letters, `the pipeline of topic "in" may route to "other"`)
 }
 
 func TestRolloutsKeepAllWrites(t *testing.T) {

@@ -63,7 +63,7 @@ func (w *Writer) Replay(ctx context.Context, l Letter) (api.ReplayedLetter, erro
 	from := r.sender(partition.Append{})
 	var deliveries []delivery
 	if l.Derived == nil {
-		deliveries, err = r.prepareLetter(ctx, outputs)
+		deliveries, err = r.prepareOutputs(ctx, outputs, partition.Append{})
 	} else {
 		from.passed = nil
 		deliveries, err = r.inbound().prepare(ctx, from, outputs)
@@ -179,7 +179,7 @@ func (r *resumption) leave(l *pipeline.Leaving) error {
 		return r.topic.Routing().Fits(l.Record, record.CodecNone)
 	}
 	if r.Derived == nil {
-		if err := r.pipeline.CheckRoute(l.Topic); err != nil {
+		if err := r.pipeline.CheckRoute(l); err != nil {
 			return err
 		}
 	}

@@ -30,9 +30,26 @@ func (r *produceRequest) prepareRoutes(ctx context.Context, outputs []transform.
 	if err := r.noteRoutes(ctx, outputs); err != nil {
 		return nil, err
 	}
-	deliveries, err := r.inbound().prepare(ctx, r.sender(by), outputs)
+	deliveries, err := r.prepareOutputs(ctx, outputs, by)
 	if err != nil {
 		return nil, errcode.From(err).Reword("produce to %q: %w", r.topic.Name, err)
+	}
+	return deliveries, nil
+}
+
+// prepareOutputs is Inbound.prepare for the outputs of the request's pipeline, which those for its own topic do not pass again.
+func (r *produceRequest) prepareOutputs(ctx context.Context, outputs []transform.Output, by partition.Append) ([]delivery, error) {
+	deliveries := make([]delivery, len(outputs))
+	for i, o := range outputs {
+		if o.Topic.ID == r.topic.ID && len(o.Batches) > 0 {
+			made := transform.Rewritten{Data: o.Data(), Written: sentRecords(o.Batches).Count}
+			deliveries[i] = delivery{Output: o, through: r.pipeline.InboundVersion(), made: made}
+			continue
+		}
+		var err error
+		if deliveries[i], err = r.inbound().receive(ctx, r.sender(by), o); err != nil {
+			return nil, err
+		}
 	}
 	return deliveries, nil
 }

@@ -12,6 +12,7 @@ import (
 // FlowReader is the part of a broker that describes the graph of the flow.
 type FlowReader interface {
 	Describe(ctx context.Context) (*api.Flow, error)
+	Check(ctx context.Context) (*api.Flow, error)
 	Copies(ctx context.Context, topic, field string) (*api.FieldCopies, error)
 }
 
@@ -19,7 +20,16 @@ type FlowReader interface {
 type Flow struct{ Broker FlowReader }
 
 func (h Flow) Describe(c *wire.Call) error {
-	graph, err := h.Broker.Describe(c.Ctx)
+	if err := wire.CheckParameters(c.HTTP.QueryArgs(), []string{"check"}); err != nil {
+		return err
+	}
+	describe := h.Broker.Describe
+	if check, err := flag(c, "check"); err != nil {
+		return err
+	} else if check {
+		describe = h.Broker.Check
+	}
+	graph, err := describe(c.Ctx)
 	if err != nil {
 		return err
 	}

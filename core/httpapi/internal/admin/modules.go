@@ -157,6 +157,11 @@ func versionParameter(args *fasthttp.Args) (int, error) {
 	if err := wire.CheckParameters(args, moduleParameters); err != nil {
 		return 0, err
 	}
+	return parseVersion(args)
+}
+
+// parseVersion returns 0 without the parameter.
+func parseVersion(args *fasthttp.Args) (int, error) {
 	v := args.Peek("version")
 	if v == nil {
 		return 0, nil

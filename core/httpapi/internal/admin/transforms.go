@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/valyala/fasthttp"
@@ -32,27 +33,31 @@ type TransformBroker interface {
 // Transforms handles the requests for pipelines, views and derivations.
 type Transforms struct{ Broker TransformBroker }
 
-var strictParameters = []string{"strict"}
+// flag reads a boolean query parameter.
+func flag(c *wire.Call, name string) (bool, error) {
+	args := c.HTTP.QueryArgs()
+	if !args.Has(name) {
+		return false, nil
+	}
+	return wire.ParseFlag([]byte(name), args.Peek(name))
+}
 
-// conditions reads the expected version and the parameter strict of a request that sets stages.
-func conditions(c *wire.Call) (ctx context.Context, expected *uint64, err error) {
-	ctx, args := c.Ctx, c.HTTP.QueryArgs()
-	if err := wire.CheckParameters(args, strictParameters); err != nil {
+// conditions reads the expected version and the flags of a request that changes stages. known are its query parameters.
+func conditions(c *wire.Call, known ...string) (ctx context.Context, expected *uint64, err error) {
+	if err := wire.CheckParameters(c.HTTP.QueryArgs(), known); err != nil {
 		return nil, nil, err
 	}
-	strict := false
-	for name, value := range args.All() {
-		set, err := wire.ParseFlag(name, value)
-		if err != nil {
-			return nil, nil, err
-		}
-		strict = strict || set
-	}
+	strict, strictErr := flag(c, "strict")
+	mixed, mixedErr := flag(c, "allow_mixed")
+	ctx = c.Ctx
 	if strict {
 		ctx = broker.Strict(ctx)
 	}
+	if mixed {
+		ctx = broker.AllowMixed(ctx)
+	}
 	expected, err = c.Expected()
-	return ctx, expected, err
+	return ctx, expected, cmp.Or(strictErr, mixedErr, err)
 }
 
 func (h Transforms) PutPipeline(c *wire.Call) error {
@@ -61,7 +66,7 @@ func (h Transforms) PutPipeline(c *wire.Call) error {
 	if err := c.Body.Decode(c.Ctx, &spec); err != nil {
 		return err
 	}
-	ctx, expected, err := conditions(c)
+	ctx, expected, err := conditions(c, "strict", "allow_mixed")
 	if err != nil {
 		return err
 	}
@@ -81,26 +86,26 @@ func (h Transforms) GetPipeline(c *wire.Call) error {
 }
 
 func (h Transforms) DeletePipeline(c *wire.Call) error {
-	expected, err := c.Expected()
+	ctx, expected, err := conditions(c, "allow_mixed")
 	if err != nil {
 		return err
 	}
-	if err := h.Broker.DeletePipeline(c.Ctx, c.Param(0), expected); err != nil {
+	if err := h.Broker.DeletePipeline(ctx, c.Param(0), expected); err != nil {
 		return err
 	}
 	return c.Response.NoContent()
 }
 
 func (h Transforms) RollbackPipeline(c *wire.Call) error {
-	version, err := versionParameter(c.HTTP.QueryArgs())
+	ctx, expected, err := conditions(c, "version", "allow_mixed")
 	if err != nil {
 		return err
 	}
-	expected, err := c.Expected()
+	version, err := parseVersion(c.HTTP.QueryArgs())
 	if err != nil {
 		return err
 	}
-	p, created, err := h.Broker.RollbackPipeline(c.Ctx, c.Param(0), version, expected)
+	p, created, err := h.Broker.RollbackPipeline(ctx, c.Param(0), version, expected)
 	if err != nil {
 		return err
 	}
@@ -111,7 +116,7 @@ func (h Transforms) RollbackPipeline(c *wire.Call) error {
 }
 
 func (h Transforms) PromotePipeline(c *wire.Call) error {
-	ctx, expected, err := conditions(c)
+	ctx, expected, err := conditions(c, "strict", "allow_mixed")
 	if err != nil {
 		return err
 	}
@@ -128,7 +133,7 @@ func (h Transforms) PutView(c *wire.Call) error {
 	if err := c.Body.Decode(c.Ctx, &spec); err != nil {
 		return err
 	}
-	ctx, expected, err := conditions(c)
+	ctx, expected, err := conditions(c, "strict")
 	if err != nil {
 		return err
 	}
@@ -172,7 +177,7 @@ func (h Transforms) PutDerivation(c *wire.Call) error {
 	if err := c.Body.Decode(c.Ctx, &spec); err != nil {
 		return err
 	}
-	ctx, expected, err := conditions(c)
+	ctx, expected, err := conditions(c, "strict", "allow_mixed")
 	if err != nil {
 		return err
 	}

@@ -1114,6 +1114,8 @@ export interface Flow {
   edges: FlowEdge[];
   /** Why some resources are missing. */
   incomplete?: string;
+  /** With check, the stored stages that would be refused, and the masks that writers bypass. */
+  problems?: FlowProblem[];
 }
 
 /** FlowEdge leads in the direction of the data. Records that pass a topic's write pipeline lead to that pipeline. */
@@ -1130,6 +1132,15 @@ export interface FlowNode {
   kind: "topic" | "pipeline" | "view" | "derivation" | "queue" | "link" | "sink" | "source";
   /** Of a pipeline, its topic. */
   name: string;
+}
+
+/** FlowProblem is a setting of a pipeline, view or derivation that sends data where it was not meant to go. */
+export interface FlowProblem {
+  kind: "topic" | "pipeline" | "view" | "derivation" | "queue" | "link" | "sink" | "source";
+  /** Of a pipeline, its topic. */
+  name: string;
+  /** The problem and its remedy. */
+  detail: string;
 }
 
 /** Group describes a consumer group. A list of groups omits members and partitions. */
@@ -1590,6 +1601,8 @@ export interface Module {
   /** The record fields that the module reads: key, value, headers, timestamp. */
   fields: string[] | null;
   created_at: string;
+  /** The built-in plugin, of any release, that the module is. */
+  builtin?: string;
 }
 
 /** ModuleList is the response to GET /v1/modules. It lists the newest version of every module. */
@@ -1730,7 +1743,7 @@ export interface PipelineSpec {
   stages: Stage[] | null;
   /** Stages to try. */
   candidate?: CandidateSpec;
-  /** Also apply the pipeline to routed, derived and dead-lettered records. If absent, the current setting stays; it is false for a new pipeline. */
+  /** Also apply the pipeline to routed, derived and dead-lettered records. If absent, the current setting stays; it is true for a new pipeline. */
   all_writes?: boolean;
 }
 

@@ -30,6 +30,13 @@ func (h *Health) examineTransforms(ctx context.Context, c *client.Client, deriva
 	if err := h.examineTables(ctx, c); err != nil {
 		return err
 	}
+	mistakes, err := client.Deployments{Client: c}.Problems(ctx)
+	if err != nil && !client.IsCode(err, errcode.NotFound) { // the broker predates the graph
+		return err
+	}
+	for _, p := range mistakes {
+		h.add(p.Kind, p.Name, p.Detail)
+	}
 	all, err := transforms.Pipelines(ctx, c)
 	for _, p := range all {
 		h.examineStages("pipeline", p.Topic, p.Error, p.Failures)

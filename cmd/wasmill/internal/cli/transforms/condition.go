@@ -10,11 +10,12 @@ import (
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
-// conditionFlag is --if-version, and --strict where stages are set.
+// conditionFlag is --if-version, and the flags of commands that change stages.
 type conditionFlag struct {
 	version  uint64
 	flag     *pflag.Flag // whether it was given: 0 is a version too
 	strict   bool
+	mixed    bool
 	required bool // version applies although the flag was not given
 }
 
@@ -22,6 +23,11 @@ type conditionFlag struct {
 func (f *conditionFlag) registerPut(cmd *cobra.Command) {
 	f.registerVersion(cmd)
 	cmd.Flags().BoolVar(&f.strict, "strict", false, "change nothing if the check against schemas and recent records has findings")
+}
+
+// registerMixed adds --allow-mixed to a command that changes a pipeline or derivation.
+func (f *conditionFlag) registerMixed(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&f.mixed, "allow-mixed", false, "change the stages even if a join, window or total has records of the old flow")
 }
 
 // registerVersion adds only --if-version.
@@ -65,6 +71,9 @@ func (f *conditionFlag) require(what string, version uint64) error {
 func (f *conditionFlag) conditions() (all []client.Condition) {
 	if f.strict {
 		all = append(all, client.Strict())
+	}
+	if f.mixed {
+		all = append(all, client.AllowMixed())
 	}
 	switch {
 	case !f.flag.Changed && !f.required:

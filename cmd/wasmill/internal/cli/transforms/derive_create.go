@@ -54,6 +54,7 @@ func (a commands) deriveCreate() *cobra.Command {
 	}
 	f.register(cmd, a.Env)
 	condition.registerPut(cmd)
+	condition.registerMixed(cmd)
 	fl := cmd.Flags()
 	fl.StringVarP(&f.topic, "topic", "t", "", "source topic; for several, use --input")
 	fl.StringArrayVar(&f.inputs, "input", nil, "one of several source topics, as TOPIC or, for join, TOPIC:KEY such as orders:value.id (repeatable)")

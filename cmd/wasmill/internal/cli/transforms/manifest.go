@@ -16,4 +16,4 @@ func ScalarJSON(n *yaml.Node) (json.RawMessage, error) {
 }
 
 // SecretKey returns the configuration key in which a built-in plugin takes a secret, or "".
-func SecretKey(module string) string { return secretKeys[module] }
+func SecretKey(plugin string) string { return secretKeys[plugin] }

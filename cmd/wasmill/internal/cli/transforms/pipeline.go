@@ -24,9 +24,7 @@ func (a commands) pipelineCommand() *cobra.Command {
 		Use:   "pipeline",
 		Short: "Set, test, try, promote, roll back, list, show and delete write pipelines of topics",
 		Long: `Set, try, promote, roll back, list, show and delete write pipelines. A write pipeline is the list of
-modules that process the records that clients produce to a topic. Each record is processed by one
-version. Records that other pipelines and derivations write to the topic bypass its pipeline, unless
-the pipeline is set with --all-writes.`,
+modules that process the records that are written to a topic. Each record is processed by one version.`,
 		Example: `  wasmill pipeline set orders --stage check@3,on_error=skip --stage pii
   wasmill pipeline list
   wasmill pipeline get orders`,
@@ -37,6 +35,7 @@ the pipeline is set with --all-writes.`,
 			return exit.PipelineHint(name, c.DeletePipeline(ctx, name, condition.conditions()...))
 		})
 	condition.registerDelete(remove)
+	condition.registerMixed(remove)
 	cmd.AddCommand(a.pipelineSet(), a.pipelineTry(), a.pipelinePromote(), a.pipelineRollback(), a.pipelineList(), a.pipelineGet(), remove)
 	cmd.AddCommand(a.pipelineTest(),
 		a.acknowledge("write pipeline", "TOPIC", "pipeline acknowledge orders", completion.Topics, client.Discards.AcknowledgePipeline))
@@ -45,8 +44,8 @@ the pipeline is set with --all-writes.`,
 
 // checkHelp is the part of help that describes the broker's check of new stages.
 const checkHelp = `
-The broker compares the stages with the topics' schemas and tries them on recent records. Its findings
-are printed as warnings. With --strict, any finding makes the command fail and change nothing.
+The broker compares the stages with the topics' schemas and tries them on recent records. It refuses a
+mask with a wrong path. Other findings are warnings; with --strict, they also make the command fail.
 `
 
 func (a commands) pipelineSet() *cobra.Command {
@@ -58,12 +57,12 @@ func (a commands) pipelineSet() *cobra.Command {
 		Short: "Replace the write pipeline of a topic",
 		Long: `Replace the write pipeline of a topic.
 
-Routed, derived and dead-lettered records from other topics bypass the pipeline, unless it has
---all-writes. Later changes keep that setting; --all-writes=false removes it.
+The pipeline applies to all writers. With --all-writes=false, the records of derivations and of other
+pipelines bypass it. Later changes keep that setting.
 ` + checkHelp + stageHelp,
 		Example: `  wasmill pipeline set orders --stage check@3
   wasmill pipeline set orders --stage 'redact@2,on_error=dead_letter,dead_letter_topic=bad,config={"mask":["email"]}'
-  wasmill pipeline set customers --stage pii --all-writes --strict
+  wasmill pipeline set customers --stage pii --strict
   wasmill pipeline set orders --file pipeline.yaml --if-version 3`,
 		Args:              cmdline.Args(1, 1),
 		ValidArgsFunction: a.Arguments(completion.Topics),
@@ -86,8 +85,9 @@ Routed, derived and dead-lettered records from other topics bypass the pipeline,
 		},
 	}
 	f.register(cmd, a.Env)
-	cmd.Flags().BoolVar(&allWrites, "all-writes", false, "also apply the pipeline to routed, derived and dead-lettered records")
+	cmd.Flags().BoolVar(&allWrites, "all-writes", false, "apply the pipeline to routed, derived and dead-lettered records (default: true for a new pipeline)")
 	condition.registerPut(cmd)
+	condition.registerMixed(cmd)
 	return cmd
 }
 
@@ -175,8 +175,8 @@ func (a commands) showPipeline(p *client.Pipeline) error {
 	}
 	return a.Output(p, func(w io.Writer) error {
 		fmt.Fprintf(w, "Topic    %s\nVersion  %d\nUpdated  %s\n", p.Topic, p.Version, display.When(p.UpdatedAt))
-		if p.AllWrites {
-			fmt.Fprintln(w, "Applies  to all writes")
+		if !p.AllWrites {
+			fmt.Fprintln(w, "Bypassed by derivations and other pipelines")
 		}
 		fmt.Fprintln(w)
 		if len(p.Stages) == 0 {

@@ -67,6 +67,7 @@ With either flag, the candidate is a canary: it replaces the pipeline for its sh
 	}
 	f.register(cmd, a.Env)
 	condition.registerPut(cmd)
+	condition.registerMixed(cmd)
 	cmd.Flags().IntVar(&candidate.Percent, "percent", 0, "percentage of records that the candidate processes, selected by key")
 	cmd.Flags().Int32SliceVarP(&candidate.Partitions, "partitions", "p", nil, "partitions that the candidate processes, comma-separated")
 	return cmd
@@ -112,6 +113,7 @@ func (a commands) pipelinePromote() *cobra.Command {
 		},
 	}
 	condition.registerPut(cmd)
+	condition.registerMixed(cmd)
 	return cmd
 }
 
@@ -147,6 +149,7 @@ their modules are not. If a required module was deleted, the pipeline stays unch
 		},
 	}
 	condition.registerVersion(cmd)
+	condition.registerMixed(cmd)
 	cmd.Flags().Int32Var(&to, "to", 0, "pipeline version to restore (default: the previous version)")
 	return cmd
 }

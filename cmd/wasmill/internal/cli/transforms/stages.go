@@ -45,11 +45,13 @@ The output of 'get --json' is a valid file.`
 
 // stageFlags are how stages are given.
 type stageFlags struct {
+	env    *env.Env
 	stages []string
 	file   string
 }
 
 func (f *stageFlags) register(cmd *cobra.Command, a *env.Env) {
+	f.env = a
 	cmd.Flags().StringArrayVarP(&f.stages, "stage", "s", nil, "stage of the pipeline, repeatable, in order")
 	cmd.Flags().StringVarP(&f.file, "file", "f", "", "YAML or JSON file with the stages, - for standard input")
 	completion.Flag(cmd, "stage", a.Names(completion.Modules))
@@ -91,7 +93,7 @@ func (f *stageFlags) readAll(cmd *cobra.Command, in io.Reader) (stagesFile, erro
 	if len(p.Stages) == 0 {
 		return p, exit.Usagef(cmd, "specify at least one --stage, or a --file with stages")
 	}
-	warnAboutInlineSecrets(cmd.ErrOrStderr(), p.Stages)
+	warnAboutInlineSecrets(cmd.ErrOrStderr(), p.Stages, func(s client.Stage) string { return askPlugin(cmd.Context(), f.env, s) })
 	return p, nil
 }
 

@@ -2,13 +2,15 @@ package transforms
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/env"
+	"github.com/wasmill/wasmill/core/metadata"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -34,18 +36,31 @@ func withSecret(config json.RawMessage, key, name string) (json.RawMessage, erro
 // secretKeys are the configuration keys of built-in plugins that hold a secret.
 var secretKeys = map[string]string{"redact": "key", "pii": "secret"}
 
-// warnAboutInlineSecrets reports keys that everyone who may read the stage will see.
-func warnAboutInlineSecrets(w io.Writer, stages []client.Stage) {
+// warnAboutInlineSecrets reports keys that everyone who may read the stage will see. pluginOf returns the built-in plugin of a stage.
+func warnAboutInlineSecrets(w io.Writer, stages []client.Stage, pluginOf func(client.Stage) string) {
 	for _, s := range stages {
-		name, _, _ := strings.Cut(s.Module, "@")
-		key, known := secretKeys[name]
 		var config map[string]any
-		if !known || json.Unmarshal(s.Config, &config) != nil {
-			continue
-		}
-		if _, inline := config[key].(string); inline {
-			fmt.Fprintf(w, "warning: %s: anyone who can read the stage can read its %q; "+
-				"store it with 'wasmill secret set NAME' and use the setting %s%s=NAME\n", name, key, secretSetting, key)
+		_ = json.Unmarshal(s.Config, &config) // any other JSON has no settings
+		for plugin, key := range secretKeys {
+			if _, inline := config[key].(string); inline && pluginOf(s) == plugin {
+				fmt.Fprintf(w, "warning: %s: anyone who can read the stage can read its %q; "+
+					"store it with 'wasmill secret set NAME' and use the setting %s%s=NAME\n", s.Module, key, secretSetting, key)
+			}
 		}
 	}
+}
+
+// askPlugin returns the built-in plugin that a stage would run. If the broker describes no such module, a plugin of that name is
+// installed with the stage, or the command fails.
+func askPlugin(ctx context.Context, a *env.Env, s client.Stage) string {
+	name, version, _ := metadata.ParseModuleRef(s.Module) // the broker refuses an invalid one
+	plugin := name
+	_ = a.WithClient(func(c *client.Client) error {
+		m, err := c.Module(ctx, name, max(version, s.Version))
+		if err == nil {
+			plugin = m.Builtin
+		}
+		return err
+	})
+	return plugin
 }

@@ -33,18 +33,20 @@ func TestStagesTakeRoutesAndSecrets(t *testing.T) {
 }
 
 func TestInlineSecretsGetAWarning(t *testing.T) {
+	plugins := map[string]string{"shop@2": "redact", "pii": "pii", "lookup": "lookup"}
 	for text, warns := range map[string]bool{
-		`redact@2,config={"key":"0123456789abcdef"}`: true,
-		`pii,config={"secret":"0123456789abcdef"}`:   true,
-		`redact,secret.key=hmac`:                     false,
-		`lookup,config={"key":"id"}`:                 false,
+		`shop@2,config={"key":"0123456789abcdef"}`: true,
+		`redact,config={"key":"id"}`:               false,
+		`pii,config={"secret":"0123456789abcdef"}`: true,
+		`shop@2,secret.key=hmac`:                   false,
+		`lookup,config={"key":"id"}`:               false,
 	} {
 		stage, err := parseStage(text)
 		if err != nil {
 			t.Fatal(err)
 		}
 		var out strings.Builder
-		warnAboutInlineSecrets(&out, []client.Stage{stage})
+		warnAboutInlineSecrets(&out, []client.Stage{stage}, func(s client.Stage) string { return plugins[s.Module] })
 		if (out.Len() > 0) != warns || strings.Contains(out.String(), "0123") {
 			t.Errorf("%s: %q", text, &out)
 		}

@@ -23,7 +23,7 @@ func AddToFlow(b *flow.Builder, r Resource) {
 	case *Topic:
 		b.Topic(r.Name)
 	case *Pipeline:
-		b.Pipeline(r.Topic, r.Stages.inFlow(), r.AllWrites)
+		b.Pipeline(r.Topic, r.Stages.inFlow(), r.allWrites())
 	case *View:
 		b.View(r.Name, r.Topic, r.Stages.inFlow())
 	case *Derivation:

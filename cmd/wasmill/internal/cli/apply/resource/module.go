@@ -12,6 +12,7 @@ import (
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/manifest"
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/wasm/javascript"
@@ -35,8 +36,9 @@ type Code struct {
 	File    string `json:"file,omitempty" doc:"A .js or .wasm file, relative to this manifest."`
 
 	sha256  string
-	number  int  // of a live version
-	implied bool // a built-in plugin that a stage names without a declaration
+	plugin  string // the built-in plugin, of any release, that the code is
+	number  int    // of a live version
+	implied bool   // a built-in plugin that a stage names without a declaration
 	read    func(context.Context) ([]byte, error)
 }
 
@@ -52,7 +54,7 @@ func (s *Setup) builtin(name string) *Module {
 	if s.builtins[name] == nil {
 		wasm, err := plugins.Module(name)
 		read := func(context.Context) ([]byte, error) { return wasm, err }
-		s.builtins[name] = &Module{Name: name, Code: Code{Builtin: name, sha256: hashOf(wasm), implied: true, read: read}}
+		s.builtins[name] = &Module{Name: name, Code: Code{Builtin: name, plugin: name, sha256: hashOf(wasm), implied: true, read: read}}
 	}
 	return s.builtins[name]
 }
@@ -72,7 +74,7 @@ func listModules(ctx context.Context, c *Cluster) ([]Resource, error) {
 		versions, err := c.ModuleVersions(ctx, newest.Name)
 		m := &Module{Name: newest.Name}
 		for _, v := range versions {
-			m.Code = Code{sha256: v.SHA256, number: v.Version, read: func(ctx context.Context) ([]byte, error) {
+			m.Code = Code{sha256: v.SHA256, plugin: v.Builtin, number: v.Version, read: func(ctx context.Context) ([]byte, error) {
 				return c.ModuleBytes(ctx, v.Name, v.Version)
 			}}
 			m.stored = append(m.stored, new(m.Code))
@@ -122,6 +124,7 @@ func (m *Module) Load(r *Report) {
 	for i, v := range all {
 		wasm := v.load(r, historyPath(i, len(all)), m.Name)
 		v.sha256, v.read = hashOf(wasm), func(context.Context) ([]byte, error) { return wasm, nil }
+		v.plugin = transform.BuiltinOf(wasm)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 // Pipeline is a topic's write pipeline. A candidate belongs to a rollout in progress, so Put leaves it in place.
 type Pipeline struct {
 	Topic     string `json:"topic" manifest:"required"`
-	AllWrites bool   `json:"all_writes,omitempty" doc:"Also run on routed, derived and dead-lettered records."`
+	AllWrites *bool  `json:"all_writes,omitempty" doc:"With false, routed, derived and dead-lettered records bypass the pipeline. Default: true."`
 	Stages    Stages `json:"stages" manifest:"required"`
 
 	version   uint64
@@ -40,7 +40,10 @@ func listPipelines(ctx context.Context, c *Cluster) ([]Resource, error) {
 		case err != nil:
 			return nil, err
 		}
-		p := &Pipeline{Topic: topic, AllWrites: stored.AllWrites, Stages: liveStages(modules, stored.Stages), version: stored.Version}
+		p := &Pipeline{Topic: topic, Stages: liveStages(modules, stored.Stages), version: stored.Version}
+		if !stored.AllWrites {
+			p.AllWrites = new(false)
+		}
 		if stored.Candidate != nil {
 			p.candidate = &stored.Candidate.CandidateSpec
 		}
@@ -52,6 +55,8 @@ func listPipelines(ctx context.Context, c *Cluster) ([]Resource, error) {
 func (l *Pipeline) Key() string { return l.Topic }
 
 func (l *Pipeline) stages() Stages { return l.Stages }
+
+func (l *Pipeline) allWrites() bool { return l.AllWrites == nil || *l.AllWrites }
 
 // Load implements Resource.
 func (l *Pipeline) Load(r *Report) { l.Stages.load(r, abi.PlaceWrite, l.Topic) }
@@ -72,7 +77,7 @@ func (l *Pipeline) Plan(ctx context.Context, p *Planning) error {
 	if !exists {
 		return l.Stages.plan(ctx, p, nil, l.Topic)
 	}
-	if p.compare("all_writes", live.AllWrites, l.AllWrites); live.candidate != nil {
+	if p.compare("all_writes", live.allWrites(), l.allWrites()); live.candidate != nil {
 		p.notef("it has a candidate, which stays in place")
 	}
 	return l.Stages.plan(ctx, p, live.Stages, l.Topic)
@@ -88,7 +93,7 @@ func (l *Pipeline) Put(ctx context.Context, c *Cluster, live Resource) error {
 		return err
 	}
 	old := cmp.Or[Resource](live, new(Pipeline)).(*Pipeline)
-	spec := api.PipelineSpec{Stages: stages, AllWrites: &l.AllWrites, Candidate: old.candidate}
+	spec := api.PipelineSpec{Stages: stages, AllWrites: new(l.allWrites()), Candidate: old.candidate}
 	if c.requests != nil && l.opens != nil {
 		if err := l.opens.open(ctx, c); err != nil {
 			return err

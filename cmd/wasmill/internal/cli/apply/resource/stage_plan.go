@@ -2,17 +2,13 @@ package resource
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
-	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/transforms"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/plugins"
 )
 
 // plan resolves the references of declared stages, and compares them with the live ones if p.Live exists. output is the
@@ -73,12 +69,6 @@ func (s *Stage) link(ctx context.Context, p *Planning, index int, output string)
 	return err
 }
 
-// lookupHash identifies the built-in plugin that always reads the table of its configuration.
-var lookupHash = sync.OnceValue(func() string {
-	wasm, _ := plugins.Module("lookup")
-	return hashOf(wasm)
-})
-
 // linkTables fills in the default table if the module is known to read it. For other modules, the broker decides.
 func (s *Stage) linkTables(ctx context.Context, p *Planning, index int) error {
 	if configured := configuredTables(s.Config); len(s.Tables) == 0 && s.code != nil &&
@@ -86,7 +76,7 @@ func (s *Stage) linkTables(ctx context.Context, p *Planning, index int) error {
 		reads := func(live Stage) bool {
 			return live.code.sha256 == s.code.sha256 && slices.Equal(live.Tables, configured)
 		}
-		if live, exists := p.Live.(staged); s.code.sha256 == lookupHash() || exists && slices.ContainsFunc(live.stages(), reads) {
+		if live, exists := p.Live.(staged); s.code.plugin == "lookup" || exists && slices.ContainsFunc(live.stages(), reads) {
 			s.Tables = configured
 		}
 	}
@@ -153,37 +143,13 @@ func (s Stage) compare(ctx context.Context, p *Planning, path string, live Stage
 			return err
 		}
 	}
-	from.Config, to.Config = live.displayConfig(), s.displayConfig()
+	secrets := sortedSet([]string{live.secretKey(), s.secretKey()}) // the caller may be unable to identify the live module
+	from.Config, to.Config = live.configWithout(secrets), s.configWithout(secrets)
 	p.compare(path, from, to)
-	if before, after := live.inlineSecret(), s.inlineSecret(); before != after && before != "" && after != "" {
-		p.Differences = append(p.Differences, fmt.Sprintf("%s.config.%s: (hidden) -> (hidden)", path, transforms.SecretKey(s.Module)))
+	for _, key := range secrets {
+		if before, after := live.inlineText(key), s.inlineText(key); before != after && before != "" && after != "" {
+			p.Differences = append(p.Differences, fmt.Sprintf("%s.config.%s: (hidden) -> (hidden)", path, key))
+		}
 	}
 	return nil
-}
-
-// inlineSecret returns the secret of a built-in plugin, if the configuration has its value instead of a reference.
-func (s *Stage) inlineSecret() string {
-	key := transforms.SecretKey(s.Module)
-	if key == "" {
-		return ""
-	}
-	config, _ := generic(s.Config).(map[string]any)
-	value, _ := config[key].(string)
-	return value
-}
-
-func (s *Stage) inlineSecretWarning() string {
-	return fmt.Sprintf("the %q of a %s stage is in plain text; store it with 'wasmill secret set NAME' and write {$secret: NAME}",
-		transforms.SecretKey(s.Module), s.Module)
-}
-
-// displayConfig returns the configuration without an inline secret.
-func (s *Stage) displayConfig() json.RawMessage {
-	if s.inlineSecret() == "" {
-		return s.Config
-	}
-	config := generic(s.Config).(map[string]any)
-	config[transforms.SecretKey(s.Module)] = "(hidden)"
-	text, _ := json.Marshal(config) // it comes from generic
-	return text
 }
