@@ -222,9 +222,19 @@ func IsReference(t byte) bool { return t == 0x70 || t == 0x6f }
 func (r *Reader) ValueType() byte {
 	t := r.Byte()
 	if r.err == nil && !IsValueType(t) {
-		r.Fail(ErrUnsupported, "value type %#x is not known", t)
+		r.FailValueType(t)
 	}
 	return t
+}
+
+// FailValueType reports that t is not a supported value type.
+func (r *Reader) FailValueType(t byte) {
+	const exnref = 0x69
+	if t == exnref {
+		r.Fail(ErrUnsupported, "the type exnref belongs to %s", Exceptions)
+		return
+	}
+	r.Fail(ErrUnsupported, "value type %#x is not known", t)
 }
 
 // ReferenceType reads funcref or externref.

@@ -60,6 +60,9 @@ func vectorInstructions() (t [256]Immediate) {
 	return t
 }
 
+// Exceptions names the extension for exception handling in errors, with the remedy.
+const Exceptions = "exceptions; build without them (clang: -fno-exceptions and no setjmp, Rust: -C panic=abort)"
+
 // unsupported names the extension that an instruction comes from, and what to do without it.
 func unsupported(op uint16) string {
 	var extension string
@@ -67,7 +70,7 @@ func unsupported(op uint16) string {
 	case op == 0x12 || op == 0x13:
 		extension = "tail calls; build without them (clang: -mno-tail-call, Rust: -C target-feature=-tail-call)"
 	case op >= 0x06 && op <= 0x0a || op == 0x18 || op == 0x19 || op == 0x1f:
-		extension = "exceptions; build without them (clang: -fno-exceptions, Rust: -C panic=abort)"
+		extension = Exceptions
 	case op == 0x14 || op == 0x15 || op >= 0xd3 && op <= 0xd6 || op == 0xfb:
 		extension = "typed references and garbage collection; build for WebAssembly 2.0"
 	case op == 0xfe:

@@ -20,6 +20,7 @@ const (
 	SectionCode      = 10
 	SectionData      = 11
 	SectionDataCount = 12
+	SectionTag       = 13 // of exceptions, which are not supported
 )
 
 var sectionNames = [...]string{
@@ -41,6 +42,7 @@ const (
 	KindTable    = 1
 	KindMemory   = 2
 	KindGlobal   = 3
+	KindTag      = 4 // of exceptions, which are not supported
 )
 
 // FormFunction begins every type that is supported.

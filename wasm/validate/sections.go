@@ -87,7 +87,7 @@ func (m *reading) readTypes(r *module.Reader) {
 		types := r.Bytes(r.Count("values", m.limits.MaxValues))
 		for _, t := range types {
 			if !module.IsValueType(t) {
-				r.Fail(module.ErrUnsupported, "value type %#x is not known", t)
+				r.FailValueType(t)
 			}
 		}
 		return string(types)
@@ -118,6 +118,8 @@ func (m *reading) readImports(r *module.Reader) {
 		case module.KindGlobal:
 			readGlobalType(r)
 			m.Globals++
+		case module.KindTag:
+			r.Fail(module.ErrUnsupported, "an imported tag belongs to %s", module.Exceptions)
 		default:
 			r.Fail(module.ErrUnsupported, "import kind %d is not known", i.Kind)
 		}

@@ -97,7 +97,9 @@ func Read(wasm []byte, limits Limits) (*Module, error) {
 	for sections.Left() > 0 {
 		start := sections.Offset()
 		id := sections.Byte()
-		if id != module.SectionCustom {
+		if id == module.SectionTag {
+			sections.FailAt(start, module.ErrUnsupported, "the tag section belongs to %s", module.Exceptions)
+		} else if id != module.SectionCustom {
 			at := order(id)
 			if at <= last {
 				sections.FailAt(start, module.ErrMalformed, "the %s is unknown, appears twice or is out of order", module.SectionName(id))
