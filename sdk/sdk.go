@@ -20,7 +20,7 @@ import (
 // Files are the guest SDKs (go, c, rust, assemblyscript) and the templates of new projects.
 // Files that end in .tmpl are text/template sources.
 //
-//go:embed go/*.go go/wasmilltest/*.go go/jsonscan/*.go
+//go:embed go/*.go go/wasmilltest/*.go go/jsonscan/*.go go/timezone/*.go
 //go:embed c/*.h
 //go:embed rust/src
 //go:embed assemblyscript/*.ts assemblyscript/testing.js
@@ -47,7 +47,10 @@ type language struct {
 
 var languages = map[string]language{
 	"go": {
-		map[string]string{"go": "wasmill-sdk", "go/wasmilltest": "wasmill-sdk/wasmilltest", "go/jsonscan": "wasmill-sdk/jsonscan"},
+		map[string]string{
+			"go": "wasmill-sdk", "go/wasmilltest": "wasmill-sdk/wasmilltest", "go/jsonscan": "wasmill-sdk/jsonscan",
+			"go/timezone": "wasmill-sdk/timezone",
+		},
 		"main.go", "runs main_test.go natively, and the cases in the module", "Go 1.24 or newer",
 	},
 	"c": {

@@ -10,7 +10,7 @@ import (
 
 // userPackages are the packages that are meant for other programs.
 var userPackages = strings.Fields(`
-	sdk/client/go sdk/go sdk/go/jsonscan sdk/go/wasmilltest core/api core/errcode core/record`)
+	sdk/client/go sdk/go sdk/go/jsonscan sdk/go/timezone sdk/go/wasmilltest core/api core/errcode core/record`)
 
 // serverPackages are importable parts of the server and of its tools. Their names may change.
 var serverPackages = strings.Fields(`

@@ -84,6 +84,7 @@ const (
 	ImportNow       = "now"
 	ImportRandom    = "random"
 	ImportPrincipal = "principal"
+	ImportTimeZone  = "time_zone"
 )
 
 // HostFunctions are the functions of ImportModule. What package validate lets a binary import and what
@@ -95,6 +96,7 @@ var HostFunctions = []Function{
 	{Name: ImportNow, Signature: signature(nil, I64)},
 	{Name: ImportRandom, Signature: signature([]ValueType{I32, I32})},
 	{Name: ImportPrincipal, Signature: signature([]ValueType{I32, I32}, I32)},
+	{Name: ImportTimeZone, Signature: signature([]ValueType{I32, I32, I32, I32}, I32)},
 	{Name: ImportStateGet, Signature: signature([]ValueType{I32, I32, I32, I32}, I32)},
 	{Name: ImportStatePut, Signature: signature([]ValueType{I32, I32, I32, I32, I64})},
 	{Name: ImportStateDelete, Signature: signature([]ValueType{I32, I32})},

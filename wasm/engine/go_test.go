@@ -46,6 +46,8 @@ func TestGoGuest(t *testing.T) {
 		return string(actions[0].Record.Value)
 	}
 	for value, want := range map[string]string{
+		"Asia/Tokyo": "1970-01-01T09:00:01+09:00", "Mars/Olympus": "unknown time zone Mars/Olympus",
+
 		"time":   "1970-01-01T00:00:01Z", // record time
 		"memory": "25165824",             // three quarters of the limit
 		"files":  "true",                 // an error

@@ -23,6 +23,7 @@ var hostFunctions = map[string]hostFunction{
 	abi.ImportNow:       func(c *call, _ api.Memory, stack []uint64) { stack[0] = uint64(c.now()) },
 	abi.ImportRandom:    hostRandom,
 	abi.ImportPrincipal: hostPrincipal,
+	abi.ImportTimeZone:  hostTimeZone,
 
 	abi.ImportStateGet:    hostStateGet,
 	abi.ImportStatePut:    hostStatePut,

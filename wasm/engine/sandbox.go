@@ -12,7 +12,6 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/redpanda"
@@ -108,8 +107,8 @@ type call struct {
 	err      lineSplit // standard error
 	notes    notes     // of the call under way
 	stderr   string    // the first words on standard error since the call began, or the last line that was logged as an error: why it traps
-	elapsed  int64     // monotonic clock, ns
-	changed  int       // bytes of state that the call has changed
+	uptime   monotonicClock
+	changed  int // bytes of state that the call has changed
 	lookup   lastLookup
 }
 
@@ -123,7 +122,7 @@ type callContext struct {
 }
 
 func newCall(s *sandbox) *call {
-	c := &call{sandbox: s, starting: true}
+	c := &call{sandbox: s, starting: true, uptime: newMonotonicClock(s.engine.opts.Now().UnixMilli())}
 	c.out.line = func(line []byte) { c.logLine(slog.LevelInfo, c.masked(line)) }
 	c.err.line = func(line []byte) {
 		line = c.masked(line)
@@ -183,14 +182,9 @@ func (c *call) now() int64 {
 	return c.sandbox.engine.opts.Now().UnixMilli()
 }
 
-// nanotime only counts its calls: modules cannot measure each other, and a repeated call gets the same times.
-func (c *call) nanotime() int64 {
-	c.elapsed += int64(time.Millisecond)
-	return c.elapsed
-}
-
 // begin and end enclose one batch.
 func (c *call) begin(in *abi.Input) {
+	c.uptime.follow(in.BaseTimestamp)
 	c.in, c.seeded, c.starting, c.stderr, c.changed = in, false, false, "", 0
 }
 

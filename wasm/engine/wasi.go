@@ -143,7 +143,7 @@ func (c *call) clock(id uint32) (ns int64, ok bool) {
 	case clockRealtime:
 		return c.now() * int64(time.Millisecond), true
 	case clockMonotonic:
-		return c.nanotime(), true
+		return c.uptime.read(), true
 	}
 	return 0, false
 }
@@ -256,6 +256,6 @@ func (c *call) sleep(s []byte) uint32 {
 	if absolute := s[24]&1 != 0; absolute {
 		until -= now
 	}
-	c.elapsed += min(max(until, 0), int64(time.Hour))
+	c.uptime.elapsed += min(max(until, 0), int64(time.Hour))
 	return wasiOK
 }

@@ -109,6 +109,12 @@ func (svc *Modules) checkSupported(ctx context.Context, name string, info module
 			"module %q keeps state, which needs version %d of the cluster; upgrade all brokers, then retry",
 			name, metadata.StateVersion)
 	}
+	if slices.Contains(info.Imports, abi.ImportModule+"."+abi.ImportTimeZone) &&
+		!svc.Changes.AgreeIfKnown(ctx, metadata.DefaultsVersion) {
+		return errcode.New(errcode.UnsupportedVersion,
+			"module %q uses time zones, which need version %d of the cluster; upgrade all brokers, then retry",
+			name, metadata.DefaultsVersion)
+	}
 	if !slices.Contains(info.Imports, abi.ImportModule+"."+abi.ImportPrincipal) ||
 		svc.Changes.AgreeIfKnown(ctx, peerapi.OnBehalfVersion) {
 		return nil

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	wasmill "github.com/wasmill/wasmill/sdk/go"
+	"github.com/wasmill/wasmill/sdk/go/timezone"
 )
 
 var hoard [][]byte
@@ -27,6 +28,13 @@ func obey(r *wasmill.Record, out *wasmill.Output) {
 		time.Sleep(time.Hour)
 	case "time":
 		r.SetValue([]byte(time.Now().UTC().Format(time.RFC3339Nano)))
+	case "Asia/Tokyo", "Mars/Olympus":
+		zone, err := timezone.Load(string(r.Value()))
+		if err != nil {
+			r.SetValue([]byte(err.Error()))
+			break
+		}
+		r.SetValue([]byte(time.Now().In(zone).Format(time.RFC3339)))
 	case "memory":
 		r.SetValue([]byte(os.Getenv("GOMEMLIMIT")))
 	case "files":
