@@ -52,7 +52,7 @@ declare namespace wasmill {
     emit(record: Emission): void;
   }
 
-  /** The store and the timers of a derivation's stage. The script must contain the text `wasmill.state`. */
+  /** The store and the timers of a derivation's stage. */
   const state: {
     get(key: Data): string | null;
     getBytes(key: Data): Uint8Array | null;
@@ -70,8 +70,8 @@ declare namespace wasmill {
   };
 
   /**
-   * The lookup tables of the stage. The script must contain the text `wasmill.table`. The result is null if the row is
-   * missing or deleted, or if the key is null or undefined. A row with a registered schema is returned as JSON text.
+   * The lookup tables of the stage. The result is null if the row is missing or deleted, or if the key is null or
+   * undefined. A row with a registered schema is returned as JSON text.
    */
   const table: {
     get(table: string, key: Data | undefined): string | null;

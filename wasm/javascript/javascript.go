@@ -10,6 +10,7 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"unicode/utf8"
 
@@ -19,8 +20,8 @@ import (
 //go:embed core/core.wasm
 var plainCore []byte
 
-// stateCore also has wasmill.state. Its imports confine a module to derivations, so only scripts that contain
-// stateAccessor get it.
+// stateCore also has wasmill.state. Its imports confine a module to derivations, so only scripts whose code
+// contains stateAccessor get it.
 //
 //go:embed core/core-state.wasm
 var stateCore []byte
@@ -44,18 +45,22 @@ func Module(file string, script []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %s is not UTF-8", ErrScript, file)
 	}
 	core, place := plainCore, placePlain
-	if bytes.Contains(script, []byte(stateAccessor)) {
+	code := withoutText(script)
+	mentions := func(accessor string) bool { return bytes.Contains(code, []byte(accessor)) }
+	if mentions(stateAccessor) {
 		core, place = stateCore, placeState
 	}
 	p, err := place()
 	if err != nil {
 		return nil, err
 	}
-	text := append(append([]byte(file), 0), script...)
+	text := append(append([]byte("\x00"+file), 0), script...) // see core/script.h
 	b := append(make([]byte, 0, len(core)+len(text)+64), core[:p.imports]...)
 	imports := core[p.importsBody:p.importsEnd]
-	for _, i := range optionalImports {
-		if !bytes.Contains(script, []byte(i.accessor)) {
+	for bit, i := range optionalImports {
+		if slices.ContainsFunc(i.accessors, mentions) {
+			text[0] |= 1 << bit
+		} else {
 			imports = bytes.Replace(imports, i.name, i.unused, 1)
 		}
 	}
@@ -83,19 +88,21 @@ func Script(wasm []byte) (script []byte, ok bool) {
 	if err != nil {
 		return nil, false
 	}
-	// The last segment has the name of the file, a zero byte and the script. A zero byte in the script cuts off its start.
+	// The last segment ends with the name of the file, a zero byte and the script. A zero byte in the script cuts off its start.
 	data := wasm[p.data:p.dataEnd]
 	return data[bytes.LastIndexByte(data, 0)+1:], true
 }
 
-// optionalImports are kept only for scripts that contain their accessor: older brokers and stages without the capability
-// refuse them. Other scripts get an unused import of the same type in their place, which core.c never calls.
+// optionalImports are kept only for scripts whose code contains an accessor: older brokers and stages without the
+// capability refuse them. Other scripts get an unused import of the same type in their place, which the core never calls.
+// The order is that of the bits in core/script.h.
 var optionalImports = []struct {
-	accessor     string
+	accessors    []string
 	name, unused []byte
 }{
-	{"wasmill.principal", importName("wasmill_v1", "principal"), importName("wasi_snapshot_preview1", "args_sizes_get")},
-	{"wasmill.table", importName("wasmill_v1", "table_get"), importName("wasi_snapshot_preview1", "path_readlink")},
+	{[]string{"wasmill.principal"}, importName("wasmill_v1", "principal"), importName("wasi_snapshot_preview1", "args_sizes_get")},
+	{[]string{"wasmill.table"}, importName("wasmill_v1", "table_get"), importName("wasi_snapshot_preview1", "path_readlink")},
+	{[]string{"Intl", "toLocale"}, importName("wasmill_v1", "time_zone"), importName("wasi_snapshot_preview1", "fd_read")},
 }
 
 func importName(from, name string) []byte {

@@ -50,7 +50,7 @@ func TestCoreIsBuiltFromItsSources(t *testing.T) {
 		t.Fatal(err)
 	}
 	different, err := conformance.Stale("core", lock,
-		"build.sh", "*.sed", "*.[ch]", "*.js", "hash/*", "*.wasm", "LICENSES", "../../../sdk/c/wasmill.h",
+		"build.sh", "*.sed", "*.[ch]", "*.js", "*.txt", "hash/*", "*.wasm", "LICENSES", "../../../sdk/c/wasmill.h",
 		"../../../sdk/c/wasmill_state.h", "../../../sdk/c/wasmill_table.h")
 	if err != nil || len(different) > 0 {
 		t.Errorf("%s changed without the module (%v): run wasm/javascript/core/build.sh and commit the module with core.lock", strings.Join(different, ", "), err)

@@ -30,6 +30,7 @@ npm install --prefix "$work" --no-audit --no-fund --ignore-scripts --silent $cor
 export { default as URL } from "core-js-pure/stable/url";
 export { default as URLSearchParams } from "core-js-pure/stable/url-search-params";
 END
+"$work/node_modules/.bin/esbuild" --minify-whitespace --minify-identifiers <intl.js >"$work/intl.min.js"
 
 flags="--target=wasm32-wasi -Oz -DNDEBUG -D_GNU_SOURCE -D_WASI_EMULATED_PROCESS_CLOCKS -D_WASI_EMULATED_SIGNAL -mbulk-memory -mnontrapping-fptoint -msign-ext -ffunction-sections -fdata-sections"
 link="-nostartfiles -L/usr/lib/wasm32-wasi -Wl,--no-entry -Wl,--strip-all -Wl,--gc-sections -Wl,-z,stack-size=524288 -lwasi-emulated-process-clocks -lwasi-emulated-signal"
@@ -43,7 +44,7 @@ build() { # build SOURCE FLAG...
 }
 for source in libregexp libunicode dtoa; do build "$quickjs/$source.c" -w; done
 own() { build "$@" -std=gnu23 -Wall -Wextra -Werror -isystem "$quickjs" -I../../../sdk/c --embed-dir="$work"; }
-for source in core engine numbers script web; do own $source.c; done
+for source in core date engine numbers script web; do own $source.c; done
 # shellcheck disable=SC2086
 "$clang" --target=wasm32-wasi "$work"/*.o $link -o core.wasm
 own core.c -DSTATE
@@ -58,7 +59,7 @@ section() { # section TITLE FILE
 {
     echo "Third-party code in the JavaScript engine of Wasmill"
     section "QuickJS, from $crate $version" "$quickjs/LICENSE"
-    section "Unicode data in QuickJS" "$work/vendor/unicode-ident/LICENSE-UNICODE"
+    section "Unicode data in QuickJS, and formats from Unicode CLDR" "$work/vendor/unicode-ident/LICENSE-UNICODE"
     section "$corejs" "$work/node_modules/core-js-pure/LICENSE"
     for name in $crates; do section "Rust crate $name" "$work/crates/$name"/LICENSE-MIT*; done
     echo "Copyright (c) The Rust Project Contributors. Licensed under Apache-2.0." | section "Rust core library" -
@@ -73,7 +74,7 @@ section() { # section TITLE FILE
     echo "toolchain $("${RUSTC:-rustc}" --version)"
     echo "quickjs $crate $version"
     echo "npm $corejs $esbuild"
-    for file in build.sh quickjs.sed *.c *.h web.js hash/* ../../../sdk/c/wasmill.h ../../../sdk/c/wasmill_state.h \
+    for file in build.sh quickjs.sed *.c *.h intl.js web.js locales.txt hash/* ../../../sdk/c/wasmill.h ../../../sdk/c/wasmill_state.h \
         ../../../sdk/c/wasmill_table.h core.wasm core-state.wasm LICENSES; do
         echo "sha256 $(sha256sum "$file" | cut -d' ' -f1) $file"
     done

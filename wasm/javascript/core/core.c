@@ -9,11 +9,11 @@
 #include "json.h"
 #include "numbers.h"
 #include "quickjs.h"
+#include "script.h"
 #include "stop.h"
 #include "wasmill.h"
 #include "web.h"
 
-uint32_t wasmill_script(char *where); /* script.c */
 void __wasm_call_ctors(void);
 
 enum { STACK_BYTES = 448 << 10 }; /* of the 512 KiB that build.sh links */
@@ -24,7 +24,7 @@ static JSValue exports, transform, record, out;
 static JSClassID plain_class; /* of {} */
 static uint32_t fields = WM_ALL;
 static const char *file; /* the script's name */
-static wm_bytes script;
+uint8_t script_imports;
 
 /* What record and out are about, during a call of the script. */
 static const wm_record *current;
@@ -433,14 +433,9 @@ static JSValue metric_add(JSContext *ctx, JSValueConst, int argc, JSValueConst *
     return JS_UNDEFINED;
 }
 
-/* Package javascript removes the import unless the script contains this name, so that older brokers can load it. */
-#define PRINCIPAL "wasmill.principal"
-
-static JSValue principal(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv) {
-    static bool imported;
-    (void)this, (void)argc, (void)argv;
-    imported = imported || memmem(script.ptr, script.len, PRINCIPAL, sizeof PRINCIPAL - 1) != NULL;
-    if (!imported) return JS_ThrowTypeError(ctx, "write " PRINCIPAL "() literally: the broker looks for that text");
+static JSValue principal(JSContext *ctx, JSValueConst, int, JSValueConst *) {
+    if (!(script_imports & IMPORTS_PRINCIPAL))
+        return JS_ThrowTypeError(ctx, "write wasmill.principal() literally: the broker looks for that text");
     wm_bytes name = wm_principal();
     return name.len == 0 ? JS_NULL : text(name);
 }
@@ -508,16 +503,16 @@ static JSModuleDef *no_other_module(JSContext *ctx, const char *name, void *opaq
     return NULL;
 }
 
-/* run_module compiles and runs the script, whose file name stands before it with a zero byte at its end. */
+/* run_module compiles and runs the script. */
 static void run_module(void) {
     uint32_t size = wasmill_script(NULL);
     char *text = malloc(size + 1);
     if (text == NULL) stop("there is not enough memory for the script");
     wasmill_script(text);
     text[size] = 0;
-    file = text;
-    uint32_t head = (uint32_t)strlen(file) + 1;
-    script = (wm_bytes){(const uint8_t *)text + head, size - head};
+    script_imports = (uint8_t)text[0];
+    file = text + 1;
+    uint32_t head = (uint32_t)strlen(file) + 2;
     web_preload(js, text + head);
     JS_SetModuleLoaderFunc(runtime, NULL, no_other_module, NULL);
     JSValue module = JS_Eval(js, text + head, size - head, file, JS_EVAL_TYPE_MODULE | JS_EVAL_FLAG_COMPILE_ONLY);

@@ -1,5 +1,6 @@
 /* QuickJS, with the changes of quickjs.sed and the code that needs its internal types. */
 #include "buffers.h"
+#include "date.h"
 #include "heap.h"
 #include "json.h"
 #include "numbers.h"

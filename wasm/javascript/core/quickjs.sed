@@ -44,6 +44,19 @@ s/js_parse_error(.*/json_parse_error(s, s->token.ptr, "Unexpected token");/
     if (!JS_IsUndefined(fast)) return fast;
 }
 
+# Dates are parsed and printed as in Node.js, see date.c.
+/convert the string as a byte array/i\
+    uint16_t *text = js_mallocz(ctx, 2 * ((size_t)sp->len + 1));\
+    for (i = 0; i < (int)sp->len; i++) text[i] = string_get(sp, i);\
+    d = date_parse(text);\
+    js_free(ctx, text);\
+    JS_FreeValue(ctx, s);\
+    return js_float64(d);
+/^static JSValue get_date_string(/,/^}/ {
+s/char buf\[64\]/char buf[96]/
+s/"%02d%02d", tz/"%02d%02d (Coordinated Universal Time)", tz/
+}
+
 # The promise hook also reports rejections, see promises.h.
 /^static void fulfill_or_reject_promise(/,/^}/ s/if (s->promise_state == JS_PROMISE_FULFILLED) {/{/
 

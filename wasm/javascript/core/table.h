@@ -1,17 +1,13 @@
 /* wasmill.table, a part of core.c. */
 #include "wasmill_table.h"
 
-/* Package javascript removes the import unless the script contains this name, so that older brokers can load it. */
-#define TABLE "wasmill.table"
-
 /* table_get(table, key) returns the row, or null. It keeps no row in the batch's memory, which large rows would fill. */
 static JSValue table_get(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv, int as_bytes) {
-    static bool imported;
     wm_bytes table, key;
     (void)this;
-    imported = imported || memmem(script.ptr, script.len, TABLE, sizeof TABLE - 1) != NULL;
-    if (!imported) return JS_ThrowTypeError(ctx, "write " TABLE " literally: the broker looks for that text");
-    if (too_many(&argc, argv, 2, TABLE ".get(table, key) ?? fallback")) return JS_EXCEPTION;
+    if (!(script_imports & IMPORTS_TABLE))
+        return JS_ThrowTypeError(ctx, "write wasmill.table literally: the broker looks for that text");
+    if (too_many(&argc, argv, 2, "wasmill.table.get(table, key) ?? fallback")) return JS_EXCEPTION;
     if (!JS_IsString(argv[0])) return JS_ThrowTypeError(ctx, "the first argument must be the name of a table");
     if (JS_IsUndefined(argv[1]) || JS_IsNull(argv[1])) return JS_NULL;
     if (!text_of(argv[0], &table) || !bytes_of(argv[1], &key)) return JS_EXCEPTION;

@@ -4,7 +4,10 @@
 #include <string.h>
 
 #include "buffers.h"
+#include "script.h"
 #include "wasmill.h"
+
+WM_IMPORT("time_zone") int32_t import_time_zone(const void *name, uint32_t name_len, void *buf, uint32_t cap);
 
 /* Each source evaluates to a function that takes the native functions and returns an object with its globals. */
 static const char web_js[] = {
@@ -13,18 +16,35 @@ static const char web_js[] = {
 static const char url_js[] = {
 #embed "url.js" suffix(, 0)
 };
+static const char intl_js[] = {
+#embed "intl.min.js" suffix(, 0)
+};
+static const char locales_txt[] = {
+#embed "locales.txt" suffix(, 0)
+};
 
+enum { WEB, URL, INTL };
 static struct {
     const char *name, *source;
     JSValue exports;
     bool loading, loaded;
-} libraries[] = {{.name = "<web>", .source = web_js}, {.name = "<url>", .source = url_js}};
+} libraries[] = {{.name = "<web>", .source = web_js}, {.name = "<url>", .source = url_js}, {.name = "<intl>", .source = intl_js}};
 
-enum { URL_GLOBAL = 3 }; /* its index in globals */
 static const struct {
     const char *name;
     int library;
-} globals[] = {{"TextEncoder", 0}, {"TextDecoder", 0}, {"crypto", 0}, {"URL", 1}, {"URLSearchParams", 1}};
+} globals[] = {{"TextEncoder", WEB}, {"TextDecoder", WEB}, {"crypto", WEB}, {"URL", URL}, {"URLSearchParams", URL}, {"Intl", INTL}};
+
+/* Exports of intl.js replace these methods, because those of QuickJS ignore their locale and options. */
+static const struct {
+    const char *class, *name, *export;
+} methods[] = {
+    {"Date", "toLocaleString", "dateTime"},       {"Date", "toLocaleDateString", "date"},
+    {"Date", "toLocaleTimeString", "time"},       {"Number", "toLocaleString", "number"},
+    {"BigInt", "toLocaleString", "number"},       {"Array", "toLocaleString", "list"},
+    {"String", "localeCompare", "compare"},       {"String", "toLocaleLowerCase", "lowerCase"},
+    {"String", "toLocaleUpperCase", "upperCase"},  {"Int8Array", "toLocaleString", "list"},
+};
 
 /* sequence returns the length of the UTF-8 sequence at p. For an invalid one, it returns the negated length of the part
  * that one replacement character stands for. */
@@ -93,15 +113,71 @@ static JSValue fill_random(JSContext *js, JSValueConst this, int argc, JSValueCo
     return JS_UNDEFINED;
 }
 
+/* readLocale("<sv>") returns the JSON in that line of locales.txt, or undefined. */
+static JSValue read_locale(JSContext *js, JSValueConst, int, JSValueConst *argv) {
+    const char *tag = JS_ToCString(js, argv[0]);
+    if (tag == NULL) return JS_EXCEPTION;
+    const char *line = strstr(locales_txt, tag), *json = line == NULL ? NULL : strchr(line, '{');
+    JS_FreeCString(js, tag);
+    return json == NULL ? JS_UNDEFINED : JS_NewStringLen(js, json, strcspn(json, "\n"));
+}
+
+/* readTimeZone(name) returns the broker's TZif data, or undefined. */
+static JSValue read_time_zone(JSContext *js, JSValueConst, int, JSValueConst *argv) {
+    if (!(script_imports & IMPORTS_TIME_ZONE))
+        return JS_ThrowTypeError(js, "write Intl literally to use time zones: the broker looks for that text");
+    size_t length;
+    const char *name = JS_ToCStringLen(js, &length, argv[0]);
+    if (name == NULL) return JS_EXCEPTION;
+    JSValue bytes = JS_UNDEFINED;
+    int32_t size = import_time_zone(name, length, NULL, 0);
+    if (size > 0) {
+        uint8_t *data = js_malloc(js, (size_t)size);
+        import_time_zone(name, length, data, (uint32_t)size);
+        bytes = JS_NewUint8ArrayCopy(js, data, (size_t)size);
+        js_free(js, data);
+    }
+    JS_FreeCString(js, name);
+    return bytes;
+}
+
+static const JSCFunctionListEntry native_functions[] = {
+    JS_CFUNC_DEF("encode", 1, encode),           JS_CFUNC_DEF("decode", 2, decode),
+    JS_CFUNC_DEF("fillRandom", 1, fill_random),  JS_CFUNC_DEF("readLocale", 1, read_locale),
+    JS_CFUNC_DEF("readTimeZone", 1, read_time_zone),
+};
+
 static JSValue load(JSContext *js, const char *name, const char *source) {
     JSValue function = JS_Eval(js, source, strlen(source), name, JS_EVAL_TYPE_GLOBAL | JS_EVAL_FLAG_STRICT);
     if (JS_IsException(function)) return function;
-    JSValue natives[] = {JS_NewCFunction(js, encode, "encode", 1), JS_NewCFunction(js, decode, "decode", 2),
-                         JS_NewCFunction(js, fill_random, "fillRandom", 1)};
-    JSValue exports = JS_Call(js, function, JS_UNDEFINED, 3, natives);
-    for (int i = 0; i < 3; i++) JS_FreeValue(js, natives[i]);
+    JSValue natives = JS_NewObject(js);
+    JS_SetPropertyFunctionList(js, natives, native_functions, sizeof native_functions / sizeof native_functions[0]);
+    JSValue exports = JS_Call(js, function, JS_UNDEFINED, 1, &natives);
+    JS_FreeValue(js, natives);
     JS_FreeValue(js, function);
     return exports;
+}
+
+/* get_export loads a library at its first use. */
+static JSValue get_export(JSContext *js, int which, const char *name) {
+    __auto_type library = &libraries[which];
+    if (!library->loaded) {
+        library->loading = true;
+        library->exports = load(js, library->name, library->source);
+        library->loading = false;
+        if (JS_IsException(library->exports)) return JS_EXCEPTION;
+        library->loaded = true;
+    }
+    return JS_GetPropertyStr(js, library->exports, name);
+}
+
+static JSValue call_method(JSContext *js, JSValueConst this, int argc, JSValueConst *argv, int which) {
+    JSValue function = get_export(js, INTL, methods[which].export), arguments[4] = {this};
+    if (JS_IsException(function)) return function;
+    for (int i = 0; i < 3; i++) arguments[i + 1] = i < argc ? argv[i] : JS_UNDEFINED;
+    JSValue result = JS_Call(js, function, JS_UNDEFINED, 4, arguments);
+    JS_FreeValue(js, function);
+    return result;
 }
 
 /* set_global replaces the accessor with a value: the library's, or a script's own polyfill. */
@@ -115,16 +191,9 @@ static JSValue set_global(JSContext *js, JSValueConst this, JSValueConst value, 
 }
 
 static JSValue get_global(JSContext *js, JSValueConst this, int which) {
-    __auto_type library = &libraries[globals[which].library];
-    if (library->loading) return JS_UNDEFINED; /* core-js looks for a native implementation */
-    if (!library->loaded) {
-        library->loading = true;
-        library->exports = load(js, library->name, library->source);
-        library->loading = false;
-        if (JS_IsException(library->exports)) return JS_EXCEPTION;
-        library->loaded = true;
-    }
-    JSValue value = JS_GetPropertyStr(js, library->exports, globals[which].name);
+    if (libraries[globals[which].library].loading) return JS_UNDEFINED; /* core-js looks for a native implementation */
+    JSValue value = get_export(js, globals[which].library, globals[which].name);
+    if (JS_IsException(value)) return value;
     if (!JS_IsException(set_global(js, this, value, which))) return value;
     JS_FreeValue(js, JS_GetException(js)); /* the global object is frozen, and the accessor stays */
     return value;
@@ -136,11 +205,27 @@ void web_add_globals(JSContext *js) {
         JSCFunctionListEntry accessor = JS_CGETSET_MAGIC_DEF(globals[i].name, get_global, set_global, (int16_t)i);
         JS_SetPropertyFunctionList(js, global, &accessor, 1); /* accessors are created at once */
     }
+    for (int i = 0; i < (int)(sizeof methods / sizeof methods[0]); i++) {
+        JSValue class = JS_GetPropertyStr(js, global, methods[i].class), prototype = JS_GetPropertyStr(js, class, "prototype");
+        if (strcmp(methods[i].class, "Int8Array") == 0) { /* all typed arrays inherit the method from one prototype */
+            JSValue own = prototype;
+            prototype = JS_GetPrototype(js, own);
+            JS_FreeValue(js, own);
+        }
+        JSValue method = JS_NewCFunctionMagic(js, call_method, methods[i].name, 0, JS_CFUNC_generic_magic, i);
+        JS_DefinePropertyValueStr(js, prototype, methods[i].name, method, JS_PROP_WRITABLE | JS_PROP_CONFIGURABLE);
+        JS_FreeValue(js, prototype);
+        JS_FreeValue(js, class);
+    }
     JS_FreeValue(js, global);
 }
 
+static void preload(JSContext *js, int library, const char *name) {
+    JSValue value = get_export(js, library, name);
+    JS_FreeValue(js, JS_IsException(value) ? JS_GetException(js) : value); /* the first use fails with the same error */
+}
+
 void web_preload(JSContext *js, const char *script) {
-    if (!strstr(script, "new URL") && !strstr(script, "URL.parse") && !strstr(script, "URL.canParse")) return;
-    JSValue url = get_global(js, JS_UNDEFINED, URL_GLOBAL);
-    JS_FreeValue(js, JS_IsException(url) ? JS_GetException(js) : url); /* the first use fails with the same error */
+    if (strstr(script, "new URL") || strstr(script, "URL.parse") || strstr(script, "URL.canParse")) preload(js, URL, "URL");
+    if (script_imports & IMPORTS_TIME_ZONE || strstr(script, "localeCompare")) preload(js, INTL, "Intl");
 }

@@ -1,6 +1,6 @@
 // TextEncoder, TextDecoder and crypto, as in browsers. web.c evaluates this file and passes the native functions.
 // eslint-disable-next-line @typescript-eslint/no-unused-expressions
-(encode, decode, fillRandom) => {
+({ encode, decode, fillRandom }) => {
   const none = new Uint8Array(0);
 
   function bytesOf(source) {

@@ -1,0 +1,3 @@
+import { evaluator } from "./evaluate.js";
+
+export const transform = evaluator({ Intl });
