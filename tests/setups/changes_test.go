@@ -168,8 +168,11 @@ func planAddPartitions(g *generator) *change {
 			})
 		}}
 	}
-	g.partitions[t] += 1 + g.Int32N(2)
-	partitions := g.partitions[t]
+	partitions := g.partitions[t] + 1 + g.Int32N(2)
+	if g.splitsRows(t, partitions, g.keyKeepers) {
+		return nil
+	}
+	g.partitions[t] = partitions
 	return &change{text: fmt.Sprintf("to %s: %d", t.name, partitions), during: func(r *run) {
 		r.until("add partitions", func() error {
 			_, err := r.client.AlterTopic(r.ctx, t.name, client.TopicChange{Partitions: partitions})
@@ -177,6 +180,25 @@ func planAddPartitions(g *generator) *change {
 		})
 		t.partitions, t.grownAt = partitions, r.now()
 	}}
+}
+
+// keyKeepers returns the outputs of the derivations that read a topic and keep its keys.
+func (g *generator) keyKeepers(source *topic) (outputs []*topic) {
+	for _, n := range those(g.nodes, isDerivation) {
+		if n.source == source && !slices.ContainsFunc(n.stages, func(s *stage) bool { return s.module == "rekey" }) {
+			outputs = append(outputs, n.output)
+		}
+	}
+	return outputs
+}
+
+// splitsRows reports whether a new partition count would move the keys of a compacted topic, which the broker refuses. A
+// record keeps its partition number if its source and its output have the same count.
+func (g *generator) splitsRows(t *topic, partitions int32, keyKeepers func(*topic) []*topic) bool {
+	return t.compacted() || slices.ContainsFunc(keyKeepers(t), func(output *topic) bool {
+		n := g.partitions[output]
+		return n > 1 && (n == g.partitions[t] || n == partitions) && g.splitsRows(output, n, keyKeepers)
+	})
 }
 
 const day = "86400000"

@@ -52,6 +52,10 @@ type step struct {
 	absent  bool // from this manifest
 }
 
+func (s step) uses(module string) bool {
+	return slices.ContainsFunc(s.actions, func(a action) bool { return a.Module == module })
+}
+
 // role is the part of a step that all manifests share.
 type role struct {
 	place          *place
@@ -100,13 +104,19 @@ const (
 
 func generateFlow(seed uint64) *setup {
 	s := &setup{seed: seed, name: fmt.Sprint("f", seed), kinds: map[string]bool{}, source: &topic{}, flow: &flow{}}
-	base := &generator{Rand: rand.New(rand.NewPCG(seed, 1)), setup: s, clock: firstEventTime}
+	base := &generator{Rand: rand.New(rand.NewPCG(seed, 1)), setup: s, partitions: map[*topic]int32{}, clock: firstEventTime}
 	g := &flowGenerator{generator: base, flow: s.flow, members: map[window]int{}}
 	s.secret = cardNumber(base)
 	g.addRows()
 	g.addEvents()
 	g.addOutlets()
 	g.manifests = []manifest{{steps: g.steps, batchSize: 5}}
+	for _, t := range g.flow.topics {
+		g.partitions[t] = t.partitions
+	}
+	for _, s := range g.linked() {
+		g.partitions[s.topic] = s.partitions
+	}
 	for range roundsPerFlow {
 		g.addRound()
 	}
@@ -301,7 +311,7 @@ func (g *flowGenerator) addOutlets() {
 func (g *flowGenerator) latest() manifest { return g.manifests[len(g.manifests)-1] }
 
 // addManifest changes about half of the steps, and returns the index of the new manifest. Views stay as they are, because
-// their new stages would also apply to the records of earlier manifests.
+// their new stages would also apply to the records of earlier manifests. So do the windows, for which apply allows that.
 func (g *flowGenerator) addManifest() int {
 	version := len(g.manifests)
 	m := manifest{steps: slices.Clone(g.latest().steps), batchSize: g.latest().batchSize + g.IntN(2)}
@@ -309,12 +319,12 @@ func (g *flowGenerator) addManifest() int {
 	for i := range m.steps {
 		s := &m.steps[i]
 		switch {
-		case s.place == inView || i != certain && g.chance(2):
+		case s.place == inView || i != certain && g.chance(2) || s.output == g.windows:
 			continue
 		case s.optional:
 			s.absent, s.start = !s.absent, "latest"
 			g.kinds[map[bool]string{false: "add a step", true: "remove a step"}[s.absent]] = true
-		case s.place == inDerivation && s.output != g.windows && g.sometimes(6, "replace a step"):
+		case s.place == inDerivation && g.sometimes(6, "replace a step"):
 			s.name, s.start = fmt.Sprint(s.name, version), "latest"
 		}
 		s.actions = s.draw(version)

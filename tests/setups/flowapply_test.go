@@ -90,6 +90,11 @@ func (r *flowRun) apply(version int, switching func()) {
 // attemptApply runs the command once. Only an invalid manifest stops the run.
 func (r *flowRun) attemptApply(version int, switching func(kill func()), flags ...string) harness.Result {
 	r.newest = version
+	for _, s := range r.manifests[version].steps {
+		if s.uses("aggregate") || s.uses("join") { // the steps before it change while it has state
+			flags = append(flags, "--allow-mixed", s.name)
+		}
+	}
 	result := r.command(switching, append([]string{"apply", "--no-trial", "--allow-data-loss", "-f", r.writeManifest(version)}, flags...)...)
 	switch result.Code {
 	case 0:

@@ -117,6 +117,10 @@ func planGrowth(g *flowGenerator) *flowChange {
 	streams := g.inputs()
 	t := oneOf(g.generator, slices.Concat(g.flow.topics, []*topic{g.rows.topic, g.lookups, g.streams[0].topic}))
 	more, text := 1+g.Int32N(2), "to "+t.name
+	if g.splitsRows(t, g.partitions[t]+more, g.latest().keyKeepers) {
+		return nil
+	}
+	g.partitions[t] += more
 	reader := oneOf(g.generator, those(g.latest().derivations(), func(s step) bool { return s.source == t && !g.chance(3) }))
 	if reader.role != nil {
 		text, g.kinds["add partitions before a backlog"] = text+" while "+reader.name+" is paused", true
@@ -137,6 +141,16 @@ func planGrowth(g *flowGenerator) *flowChange {
 			r.grow(t, more)
 		})
 	}}
+}
+
+// keyKeepers returns the outputs of the derivations that read a topic and keep its keys.
+func (m manifest) keyKeepers(source *topic) (outputs []*topic) {
+	for _, s := range m.derivations() {
+		if s.source == source && !s.uses("rekey") {
+			outputs = append(outputs, s.output)
+		}
+	}
+	return outputs
 }
 
 func (r *run) grow(t *topic, more int32) {

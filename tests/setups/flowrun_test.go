@@ -294,7 +294,7 @@ func (r *flowRun) awaitDerivation(s step, paused string) {
 	})
 }
 
-// describe checks that a derivation has neither stopped nor discarded a record, as it does with a late one.
+// describe checks that a derivation has not stopped, and has neither discarded a record nor found one late.
 func (r *flowRun) describe(s step) (*client.Derivation, error) {
 	d, err := r.client.Derivation(r.ctx, s.name)
 	switch r.heard(d); {
@@ -302,8 +302,8 @@ func (r *flowRun) describe(s step) (*client.Derivation, error) {
 		return nil, err
 	case d.PauseReason != "":
 		return nil, permanent{errors.New("it has paused itself: " + d.PauseReason)}
-	case d.Account != nil && d.Account.Discarded.Records > 0:
-		r.reporter(s.name)(checkAccount, "it has discarded records: %s", asJSON(d.Account))
+	case d.Account != nil && d.Account.Discarded.Records+d.Account.Late > 0:
+		r.reporter(s.name)(checkAccount, "it has discarded records, or found some late: %s", asJSON(d.Account))
 	}
 	return d, nil
 }

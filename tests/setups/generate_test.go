@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
 // setup is everything that a seed decides: the resources, and the records and change of each round. A run consumes it.
@@ -236,7 +238,7 @@ var branches = table[func(*generator, *topic) bool]{
 		}
 		n := g.node(inDerivation, source, g.topic(g.nextName(), 1))
 		s := piiStage(g, n)
-		s.undecoded, n.output.redacted = true, true
+		s.undecoded, s.onError, n.output.redacted = true, client.OnErrorDrop, true
 		s.apply = func(*trial, message) ([]message, outcome) { return nil, rejected }
 		n.start(func() []*stage { return []*stage{s} })
 		return true

@@ -22,10 +22,10 @@ type place struct {
 var inPipeline = &place{
 	name: "pipeline", policies: []string{"reject", "drop", "skip"}, unknown: client.CodeNotFound,
 	put: func(r *run, n *node, stages []client.Stage) (any, error) {
-		return r.client.SetPipeline(r.ctx, n.name, stages)
+		return r.client.SetPipeline(r.ctx, n.name, stages, r.conditions()...)
 	},
 	get:    func(r *run, n *node) (any, error) { return r.client.Pipeline(r.ctx, n.name) },
-	remove: func(r *run, n *node) error { return r.client.DeletePipeline(r.ctx, n.name) },
+	remove: func(r *run, n *node) error { return r.client.DeletePipeline(r.ctx, n.name, r.conditions()...) },
 }
 
 var inView = &place{
@@ -42,10 +42,18 @@ var inDerivation = &place{
 	name: "derivation", policies: []string{"drop", "skip"}, unknown: client.CodeUnknownDerivation,
 	put: func(r *run, n *node, stages []client.Stage) (any, error) {
 		spec := client.DerivationSpec{Topic: n.source.name, Output: n.output.name, Stages: stages, IdleTimeoutMS: api.IdleTimeoutOff}
-		return r.client.PutDerivation(r.ctx, n.name, spec)
+		return r.client.PutDerivation(r.ctx, n.name, spec, r.conditions()...)
 	},
 	get:    func(r *run, n *node) (any, error) { return r.client.Derivation(r.ctx, n.name) },
 	remove: func(r *run, n *node) error { return r.client.DeleteDerivation(r.ctx, n.name) },
+}
+
+// conditions lets the stages of a set-up change while its windows are open.
+func (s *setup) conditions() []client.Condition {
+	if s.hasWindows() {
+		return []client.Condition{client.AllowMixed()}
+	}
+	return nil
 }
 
 // status is the part of a response of get that the test reads.

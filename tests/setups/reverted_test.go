@@ -34,7 +34,7 @@ type reversion struct {
 
 // reversions need new seeds after a change to the generator. Choose set-ups that have the kinds in the comments.
 var reversions = table[reversion]{
-	// A backlog for the rekey stage of "windows", whose source has several partitions. Late records count as rejected.
+	// A backlog for the rekey stage of "windows", whose source has several partitions.
 	"watermarks": {seed: 132, check: checkAccount, change: harness.Change{
 		File: "core/derive/tick.go", Old: "if t.plan.Held || !t.stateful()", New: "if REVERTED || t.plan.Held || !t.stateful()",
 	}},
@@ -72,7 +72,7 @@ var reversions = table[reversion]{
 	"joins wait for links": {flow: true, seed: 2395, check: checkJoins, change: harness.Change{
 		File: "core/internal/lookup/plan.go", Old: "n.Kind == flow.Topic &&", New: "!REVERTED && n.Kind == flow.Topic &&",
 	}},
-	// Windows of a paused link and another stream, while the table has no link. Late records count as rejected.
+	// Windows of a paused link and another stream, while the table has no link.
 	"links hold the watermark": {flow: true, seed: 1775, check: checkAccount, change: harness.Change{
 		File: "core/derive/lane.go", Old: "linked := source != nil &&", New: "linked := !REVERTED && source != nil &&",
 	}},
