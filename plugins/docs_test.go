@@ -22,6 +22,7 @@ func TestDocumentedExamples(t *testing.T) {
 		name, body, _ := strings.Cut(section, "\n")
 		sections[name] = body
 	}
+	written := map[string]int64{"compute": 1769860800000} // the time in its example, which must not be in the future
 	for _, name := range plugins.Names() {
 		t.Run(name, func(t *testing.T) {
 			blocks := strings.Split(sections[name], "\n```json\n")[1:]
@@ -32,7 +33,7 @@ func TestDocumentedExamples(t *testing.T) {
 				config, rest, _ := strings.Cut(block, "\n```\n")
 				g := load(t, name, config)
 				g.SetTable("customers", map[string]string{"42": `{"name":"Ann","address":{"city":"Paris"}}`})
-				becomes(t, g, documentedPairs(rest)...)
+				becomesAt(t, g, written[name], documentedPairs(rest)...)
 			}
 		})
 	}

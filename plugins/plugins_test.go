@@ -144,9 +144,15 @@ func fates(r *pipeline.Result) []string {
 // becomes checks what becomes of values.
 func becomes(t *testing.T, g *conformance.Guest, pairs ...string) {
 	t.Helper()
+	becomesAt(t, g, 0, pairs...)
+}
+
+// becomesAt is becomes for records with a timestamp.
+func becomesAt(t *testing.T, g *conformance.Guest, timestamp int64, pairs ...string) {
+	t.Helper()
 	records := make([]record.Record, len(pairs)/2)
 	for i := range records {
-		records[i].Value = []byte(pairs[2*i])
+		records[i].Value, records[i].Timestamp = []byte(pairs[2*i]), timestamp
 	}
 	for i, got := range fates(g.Run(records...)) {
 		if want := pairs[2*i+1]; got != want {
