@@ -31,7 +31,7 @@ pipelines: [{topic: out, stages: [{module: redact, config: {mask: [` + path + `]
 	s.want(0, masking("card", ""), line)
 	s.want(0, `{"card":"4111"}`, "produce in")
 	s.want(0, "", "consume out --follow --count 1", `{"card":"[redacted]"}`)
-	s.want(1, masking("crad", ""), line, `they have "card"`)
+	s.want(4, masking("crad", ""), line, `they have "card"`)
 	s.want(0, masking("card", ", all_writes: false"), line, "all_writes: true -> false")
 	s.want(1, "", "status", "the records of derivation copy bypass its masks")
 	s.want(0, masking("card", ""), line, "all_writes: false -> true")
