@@ -250,7 +250,7 @@ func TestStateQuotaPausesAndResetStartsOver(t *testing.T) {
 		t.Error("a client can write to the changelog")
 	}
 	must(c.Topic(t.Context(), changelog))(t)
-	must(c.AlterDerivation(t.Context(), "machine", client.DerivationChange{StartFrom: "latest"}))(t)
+	must(c.AlterDerivation(t.Context(), "machine", client.DerivationChange{StartFrom: "latest", AllowDataLoss: true}))(t)
 	if s := awaitState(t, c, 0, 0); len(s.Entries) > 0 {
 		t.Errorf("%d keys after a reset", len(s.Entries))
 	}

@@ -51,10 +51,25 @@ func (k *counter) amounts(second int64, amounts ...string) {
 
 var sumStage = client.Stage{Module: "aggregate", Config: json.RawMessage(`{"size":"1m","grace":"0s","fields":["amount"]}`)}
 
+// dropping returns a stage that discards the records which it cannot process.
+func dropping(s client.Stage) client.Stage {
+	s.OnError = client.OnErrorDrop
+	return s
+}
+
+// droppingFlags is dropping for the values of --stage.
+func droppingFlags(stages []string) (flags []string) {
+	for _, s := range stages {
+		module, settings, _ := strings.Cut(s, ",")
+		flags = append(flags, module+",on_error=drop,"+settings)
+	}
+	return flags
+}
+
 func TestAccountOfAStatefulDerivation(t *testing.T) {
 	t.Parallel()
 	k := newCounter(t, harness.Options{})
-	k.put(sumStage, dropXStage)
+	k.put(dropping(sumStage), dropXStage)
 	k.amounts(0, "1", `"2"`, "3")
 	k.expectAccount(3, "absorbed=2 rejected=1 discarded=1")
 	k.crash()
@@ -101,7 +116,7 @@ func TestAccountsOfAPipelineAndAView(t *testing.T) {
 		t.Errorf("the pipeline's account is %q with the problem %q", got, p.Account.Problem)
 	}
 	split := client.Stage{Module: "split", Config: json.RawMessage(`{"field":"amount"}`)}
-	must(k.c.PutView(deadline(t), "lines", "visits", []client.Stage{split}))(t)
+	must(k.c.PutView(deadline(t), "lines", "visits", []client.Stage{dropping(split)}))(t)
 	rows(t, k.c, "lines", 0)
 	v := must(k.c.View(deadline(t), "lines"))(t)
 	if got := outcomesOf(v.Account); got != "stored=1 failed=1 discarded=1" || v.Account.Problem == "" {

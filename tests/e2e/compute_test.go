@@ -81,7 +81,7 @@ func (f *fieldFlow) computedTombstones() {
 		for _, config := range c.configs {
 			stages = append(stages, compute("", config))
 		}
-		f.derive(name, source, stages...)
+		f.derive(name, source, droppingFlags(stages)...)
 		a := f.counted(name, 2)
 		awaitEnd(f.T, f.c, name, 0, a.Stored.Records)
 		got := rows(f.T, f.c, name, 0)

@@ -232,7 +232,7 @@ func (f *fieldFlow) inTombstones() {
 			f.Errorf("%s writes %+v", rekey, got)
 		}
 	}
-	f.derive("masked-rows", "deletions", "unwrap,encode=json", `redact,config={"mask":["tenant"]}`, `rekey,config={"fields":["tenant"]}`)
+	f.derive("masked-rows", "deletions", "unwrap,encode=json", `redact,config={"mask":["tenant"]}`, `rekey,on_error=drop,config={"fields":["tenant"]}`)
 	if a := f.counted("masked-rows", 2); a.Discarded.Records != 1 {
 		f.Errorf("the tombstone has a key that no row has: %+v", rows(f.T, f.c, "masked-rows", 0))
 	}

@@ -83,7 +83,7 @@ func (f *fieldFlow) tombstonesFindTheirRows() {
 		topic(f.T, f.c, source, 1)
 		f.send(source, 0, 0, c.key, row)
 		f.send(source, 0, 1, c.key, "")
-		f.derive(name, source, c.stages...)
+		f.derive(name, source, droppingFlags(c.stages)...)
 		a := f.counted(name, 2)
 		awaitEnd(f.T, f.c, name, 0, a.Stored.Records)
 		got := rows(f.T, f.c, name, 0)

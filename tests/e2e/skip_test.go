@@ -178,7 +178,7 @@ func TestSkipIsRefusedBelowItsFormatVersionAndForTimers(t *testing.T) {
 func TestProblemOfDiscardsKeepsItsBeginning(t *testing.T) {
 	t.Parallel()
 	k := newCounter(t, harness.Options{})
-	k.put(sumStage)
+	k.put(dropping(sumStage))
 	stage := client.Stage{Module: "filter", Config: json.RawMessage(`{"keep":"value.n > 1"}`), OnError: client.OnErrorDrop}
 	must(k.c.PutView(deadline(t), "view", "visits", []client.Stage{stage}))(t)
 	discard := func(count int64) []*client.Account {
@@ -207,7 +207,7 @@ func TestADerivationNamesTheRecordThatItHasDiscarded(t *testing.T) {
 	k := newCounter(t, harness.Options{})
 	must(k.c.AlterTopic(deadline(t), "visits", client.TopicChange{Partitions: 3}))(t)
 	k.put(client.Stage{Module: "filter", Config: json.RawMessage(`{"keep":"value.user == 'ann'"}`), OnError: client.OnErrorDrop},
-		client.Stage{Module: "aggregate", Config: json.RawMessage(`{"by":"value.user","fields":["n"]}`)})
+		dropping(stageOf("aggregate", `{"by":"value.user","fields":["n"]}`)))
 	discarded := func(count int64) (d *client.Derivation) {
 		replicatest.Await(t, "the record is counted", func() bool {
 			d = must(k.c.Derivation(deadline(t), "count"))(t)

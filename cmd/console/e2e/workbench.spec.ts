@@ -352,7 +352,8 @@ test("an edit of a derivation keeps its stage ids, policies and idle timeout", a
   await broker.cli(["module", "push", "--builtin", "redact"]);
   await broker.cli([
     ...["derive", "create", "d", "--topic", "orders", "--output", "out", "--idle-timeout", "5m"],
-    ...["--stage", 'unique,id=once,config={"within":"1h"}', "--stage", 'redact,config={"mask":["card"]}'],
+    ...["--stage", 'unique,id=once,on_error=drop,config={"within":"1h"}'],
+    ...["--stage", 'redact,on_error=drop,config={"mask":["card"]}'],
   ]);
   await page.goto(broker.ui("/workbench?topic=orders&as=derivation&name=d"));
   await page.getByLabel("Replacement").fill("edited");

@@ -95,13 +95,16 @@ until wasmill derive state totals alice 2>&1 | grep count; do sleep 0.1; done
 examples 'derive state' 'derive get' 'derive pause' 'derive resume' 'derive replay' 'derive delete'
 topics malformed
 seq 0 41 | sed 's/^/not JSON /' | wasmill produce malformed --partition 0
-wasmill derive create totals --topic malformed --output order-totals --start-from 41 --stage 'redact@2,on_error=pause,config={"mask":["email"]}'
+wasmill derive create totals --topic malformed --output order-totals --start-from 41 --stage 'redact@2,config={"mask":["email"]}'
 pause_again() {
   wasmill derive replay totals --from 41
   until wasmill derive get totals --json | jq -e .paused_record; do sleep 0.1; done
 }
 each=pause_again examples 'derive skip'
 wasmill derive delete totals
+wasmill view create orders-public --topic malformed --stage 'redact@2,config={"mask":["email"]}'
+examples 'view skip'
+wasmill view delete orders-public
 examples 'module delete'
 
 # Plugin projects. The fixture's build command needs no toolchain.

@@ -96,7 +96,7 @@ func (w *workload) before(ctx context.Context) error {
 
 // transforms makes a pipeline, views and derivations, some of them twice and some only to be deleted.
 func (w *workload) transforms(ctx context.Context) error {
-	commands := []client.Stage{{Module: "commands"}}
+	commands := []client.Stage{{Module: "commands", OnError: client.OnErrorDrop}}
 	same := []client.Stage{{Module: "same", Config: json.RawMessage(`{"b":1,"a":[true,null]}`), OnError: "skip"}}
 	var errs []error
 	try := func(err error) { errs = append(errs, err) }
