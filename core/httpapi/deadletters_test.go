@@ -188,5 +188,5 @@ func TestDeadLettersOfDerivationsAndQueues(t *testing.T) {
 		len(l.Headers) != 1 || *l.Headers[0].Key != "wasmill.queue.hops" {
 		t.Errorf("dead letter %+v with cause %+v", l, l.Cause)
 	}
-	s.wantOutcomes(s.replay("r", 0, 2, ""), "stored stored")
+	s.wantOutcomes(s.replay("r", 0, 2, ""), "rejected stored") // the derivation is gone
 }

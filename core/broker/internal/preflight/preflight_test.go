@@ -44,7 +44,7 @@ func TestStagesAreComparedWithSchemas(t *testing.T) {
 	f.want(f.view("implied", redact(mask, false)), missingDecode)
 	f.produce("implied", `{"card":"1"}`) // the subject is not in use
 	f.want(f.view("implied", redact(mask, false)))
-	f.want(f.view("implied", redact(mask, true)), "remove decode=true", "fails on 1 of 1 .*the view omits")
+	f.want(f.view("implied", redact(mask, true)), "remove decode=true", "fails on 1 of 1 .*the view stops its readers")
 	f.want(f.view("implied", redact(`{"mask":["headers.token"]}`, false)), "may match nothing")
 
 	f.topic("copied") // only its records have a schema
@@ -57,7 +57,7 @@ func TestStagesAreComparedWithSchemas(t *testing.T) {
 	f.topic("empty")
 	const plain, unregistered = `"other" requires a schema .* output has none`, "has schema 1;.*register that schema"
 	f.want(f.derivation("empty", "other", redact(mask, false)), plain)
-	f.want(f.derivation("implied", "other", commands, redact(mask, false)), "^stage 1 .*"+plain, "^stage 1 .*fails on 1 of 1.*on_error=pause")
+	f.want(f.derivation("implied", "other", commands, redact(mask, false)), "^stage 1 .*"+plain, "^stage 1 .*fails on 1 of 1.*the derivation pauses")
 	f.want(f.derivation("copied", "other", redact(mask, true)), unregistered, "fails on 1 of 1")
 	f.register("other-value", "card")
 	f.want(f.derivation("copied", "other", redact(mask, true)))
@@ -126,7 +126,7 @@ func TestStagesAreTriedOnRecentRecords(t *testing.T) {
 		{[]string{"keep", "drop"}, "out", commands, nil},
 		{append([]string{"bad"}, slices.Repeat([]string{"keep"}, 100)...), "out", commands, nil},
 		{[]string{"keep", "bad", "r", "bad"}, "out", commands, []string{
-			"fails on 2 of 4 sampled records, first at partition 0, offset 1: cannot go on; such records are discarded",
+			"fails on 2 of 4 sampled records, first at partition 0, offset 1: cannot go on; the derivation pauses",
 			"rejects 1 of 4 .*offset 2: not wanted",
 		}},
 		{[]string{"r"}, "out", letters, []string{`rejects 1 of 1.*go to topic "dead"`}},
