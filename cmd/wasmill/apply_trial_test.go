@@ -166,11 +166,7 @@ derivations:
       - {module: filter, config: {keep: 'value.kind != "noise"'}}
       - {module: validate, on_error: dead_letter, dead_letter_topic: dead, config: {schema: {required: [n]}}}
       - {module: route, config: {routes: [{when: 'value.kind == "vip"', to: vip}]}}
-<<<<<<< HEAD
-      - {module: aggregate, config: {by: key, size: 1m, grace: 0s, fields: [n], late: drop}}
-=======
-      - {module: aggregate, on_error: drop, config: {by: key, size: 1m, fields: [n], late: drop}}
->>>>>>> 936e4b24 (tests: expect a pause where stages have no on_error)
+      - {module: aggregate, on_error: drop, config: {by: key, size: 1m, grace: 0s, fields: [n], late: drop}}
 tests:
   - name: stages
     input:

@@ -205,8 +205,8 @@ func TestConfigurationThatIsRefused(t *testing.T) {
 	must(c.PutModule(deadline(t), "picky", wasmtest.With(wasmtest.Parts{Init: func(c *wasmtest.Code) { c.I32(7) }})))(t)
 	refusal{code: errcode.InvalidPipeline, says: []string{"picky", "7"}}.
 		expect(t, call(t, b, "PUT", "/v1/topics/orders/pipeline", []byte(`{"stages":[{"module":"picky","config":{"a":1}}]}`), "Content-Type", typeJSON))
-	refusal{code: errcode.InvalidPipeline, says: []string{"dead_letter"}}.
-		expect(t, call(t, b, "PUT", "/v1/topics/orders/pipeline", []byte(`{"stages":[{"module":"picky","on_error":"dead_letter"}]}`), "Content-Type", typeJSON))
+	refusal{code: errcode.InvalidPipeline, says: []string{"pause", "not allowed"}}.
+		expect(t, call(t, b, "PUT", "/v1/topics/orders/pipeline", []byte(`{"stages":[{"module":"picky","on_error":"pause"}]}`), "Content-Type", typeJSON))
 	produce(t, c, "orders", 0, "still written")
 	expectValues(t, "orders", values(rows(t, c, "orders", 0)), "still written")
 	refusal{code: errcode.InvalidPipeline, says: []string{"picky"}}.

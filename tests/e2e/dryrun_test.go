@@ -73,7 +73,7 @@ func TestDryRunIsLikeUse(t *testing.T) {
 	most := "32768" // less than what the module makes of the last record
 	must(c.AlterTopic(deadline(t), "in", client.TopicChange{Config: map[string]*string{"max.message.bytes": &most}}))(t)
 	topic(t, c, "source", 1)
-	must(c.PutView(deadline(t), "seen", "source", []client.Stage{{Module: "commands"}}))(t)
+	must(c.PutView(deadline(t), "seen", "source", []client.Stage{dropping(client.Stage{Module: "commands"})}))(t)
 
 	given := []string{"kept", "drop", "refused", "emit", "f thrice", "x routed", "c to partition 2 of 1", "trap", "Grown"}
 	produce(t, c, "source", 0, given...)

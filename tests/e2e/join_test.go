@@ -203,7 +203,7 @@ func TestJoinIsOneResource(t *testing.T) {
 	wantText(t, cliFailure(t, j.b, "topic", "delete", "b"), "derivation match")
 
 	must(j.c.AlterTopic(deadline(t), "b", client.TopicChange{Partitions: 5}))(t)
-	j.put(stageOf("filter", `{"keep":"topic == 'a' or value.ref != 3"}`), stageOf("join", `{"type":"full","within":"1s","grace":"0s"}`))
+	j.put(stageOf("filter", `{"keep":"topic == 'a' or value.ref != '3'"}`), stageOf("join", `{"type":"full","within":"1s","grace":"0s"}`))
 	j.send("b", event{4, 1600, "", `{"ref":2}`}, event{3, 1600, "", `{"ref":3}`}, event{3, 1600, "", `{"ref":4}`})
 	j.advance(9000)
 	results := []string{`1={"a":{"id":1},"b":{"ref":1}}`, `2={"a":{"id":2},"b":{"ref":2}}`, `4={"a":null,"b":{"ref":4}}`}

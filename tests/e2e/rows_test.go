@@ -226,10 +226,10 @@ func (f *fieldFlow) oldKeysDoNotPass() {
 	topic(f.T, f.c, "masked-people", 1)
 	f.send("people", 0, 0, "ann@example.com", row)
 	f.send("people", 0, 1, "ann@example.com", "")
-	f.cli("derive", "create", "masked-people", "--topic", "people", "--output", "masked-people", "-s", mask, "-s", rekeyByID)
+	f.cli("derive", "create", "masked-people", "--topic", "people", "--output", "masked-people", "-s", mask, "-s", dropping)
 	f.counted("masked-people", 2)
 	f.wantRows("masked-people", "1="+row)
-	f.cli("view", "create", "people-view", "--topic", "people", "-s", mask, "-s", rekeyByID)
+	f.cli("view", "create", "people-view", "--topic", "people", "-s", mask, "-s", dropping)
 	f.wantRows("people-view", "1="+row)
 }
 

@@ -152,9 +152,10 @@ func TestStagesDecodeValues(t *testing.T) {
 
 	cliOutput(t, b, "pipeline", "set", "users", "--stage",
 		strings.Replace(mask, ",", ",on_error=dead_letter,dead_letter_topic=dead,", 1))
-	cliOutput(t, b, "view", "create", "shown", "--topic", "raw", "--stage", mask)
-	cliOutput(t, b, "view", "create", "misfit", "--topic", "raw", "--stage", strings.Replace(mask, "mail", "id", 1))
-	cliOutput(t, b, "derive", "create", "d", "--topic", "raw", "--output", "clean", "--stage", mask)
+	drops := strings.Replace(mask, ",", ",on_error=drop,", 1)
+	cliOutput(t, b, "view", "create", "shown", "--topic", "raw", "--stage", drops)
+	cliOutput(t, b, "view", "create", "misfit", "--topic", "raw", "--stage", strings.Replace(drops, "mail", "id", 1))
+	cliOutput(t, b, "derive", "create", "d", "--topic", "raw", "--output", "clean", "--stage", drops)
 	for _, name := range []string{"users", "raw"} {
 		produce(t, c, name, 0, unknown, plain, cut, "a@x.org", plain)
 	}

@@ -64,7 +64,7 @@ func TestSkipInAStatefulDerivation(t *testing.T) {
 	refused("has paused at offset 1 of partition 0, not at offset 2", "-p 0 --offset 2")
 	refused("is empty", "-p 0 --offset 1 --dead-letter-topic=")
 	for name, want := range map[string]string{
-		"visits": "source or the output", "counts": "source or the output", "none": "none", firstChangelog: "INVALID_TOPIC",
+		"visits": "source or the output", "counts": "source or the output", "no/name": "is invalid", firstChangelog: "INVALID_TOPIC",
 	} {
 		refused(want, "-p 0 --offset 1 --dead-letter-topic "+name)
 	}

@@ -188,7 +188,7 @@ func TestViewEndToEnd(t *testing.T) {
 	c := b.Client(t)
 	topic(t, c, "orders", 1)
 	must(c.PutModule(deadline(t), "commands", wasmtest.Commands(0)))(t)
-	must(c.PutView(deadline(t), "seen", "orders", []client.Stage{{Module: "commands"}}))(t)
+	must(c.PutView(deadline(t), "seen", "orders", []client.Stage{dropping(client.Stage{Module: "commands"})}))(t)
 	produce(t, c, "orders", 0, "keep 0", "drop 1", "emit 2", "trap 3")
 	produce(t, c, "orders", 0, "drop 4", "drop 5")
 	produce(t, c, "orders", 0, "keep 6", "drop 7")

@@ -40,8 +40,8 @@ const (
 	OnErrorPause      OnError = "pause"       // the derivation or the reader stops before the record, also if the module rejects it
 )
 
-// policies are the on_error values that are possible in a place. The first applies to a stage without one, as in the commands of
-// releases up to 0.5.0; a broker stores metadata.DefaultPolicy instead. A view cannot write.
+// policies are the on_error values that are possible in a place. The first applies to a stage without one: that of a single fetch, or
+// of a command of a release up to 0.5.0. Stored stages get metadata.DefaultPolicy. A view cannot write.
 var policies = [...][]OnError{
 	PlaceWrite:      {OnErrorReject, OnErrorSkip, OnErrorDrop, OnErrorDeadLetter},
 	PlaceView:       {OnErrorDrop, OnErrorSkip, OnErrorPause},

@@ -53,7 +53,7 @@ func (r closing) remedy(i int, ofResults bool) string {
 	switch {
 	case r.closesWindow() && !r.windows.applying:
 		return correct
-	case r.isWindowResult(i) && r.current.policy == abi.OnErrorDrop:
+	case r.isWindowResult(i) && (r.current.policy == abi.OnErrorDrop || r.current.policy == abi.OnErrorPause):
 		return correct + ", or pass the result with on_error=dead_letter"
 	case !r.isWindowResult(i) && ofResults && r.current.pauseCode != 0:
 		return correct

@@ -7,7 +7,6 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -88,10 +87,6 @@ func (r *Reader) adHoc(ctx context.Context, topicName string, fp FetchPartition)
 		Name: "fetch from " + topicName, Place: abi.PlaceView, Topic: topicName, Stages: shape.StoredStages(fp.Stages),
 		AdHoc: true,
 	}
-	for i := range spec.Stages {
-		s := &spec.Stages[i]
-		s.OnError, _ = metadata.DefaultPolicy(abi.PlaceView, topicName, s.OnError, "")
-	}
 	return r.Loader.Try(ctx, spec)
 }
 
@@ -133,7 +128,7 @@ func (c *cursor) readThrough(ctx context.Context, dst []byte, limit int) (partit
 	defer keepBuffer(raw)
 	read := transform.Read{
 		Pipeline: c.through, Name: c.asked.Topic, Partition: c.asked.Partition, Source: c.source().Name(), Limit: limit,
-		Until: c.until, AdHoc: len(c.asked.Stages) > 0,
+		Until: c.until,
 	}
 	out := partition.Fetched{Batches: dst, Next: c.at}
 	for scanned := 0; scanned == 0 || scanned < maxScanBytes && !read.Expired(); {
