@@ -139,7 +139,9 @@ func testFutureTimeStaysUpstream(t *testing.T, b *builtins) {
 	f := b.newFlow(t, map[string]int{"orders": 1, "minutes": 1})
 	f.deriveWindows("orders", "minutes", perMinute)
 	f.sell(sale("a", 0), sale("b", 1e13))
-	f.expectOutputTime("minutes", minute-1)
+	f.sell(sale("a", 1), sale("a", minute))
+	f.expectWindows("minutes", fmt.Sprintf("a@%d=2", noon))
+	f.expectOutputTime("minutes", minute)
 }
 
 // testSecondWindowAfterLoweredGrace leaves a timer of the longer grace period pending across a restart. The shorter period
