@@ -13,7 +13,7 @@ import (
 func TestWindowAfterWindowClosesOnOtherKeys(t *testing.T) {
 	t.Parallel()
 	j := newJoiner(t, harness.Options{}, 2, 1)
-	const minutes, hours = `aggregate,config={"by":"value.id","size":"1m","grace":"1s"}`, `aggregate,config={"size":"1h"}`
+	const minutes, hours = `aggregate,config={"by":"value.id","size":"1m","grace":"1s"}`, `aggregate,config={"size":"1h","grace":"0s"}`
 	topic(t, j.c, "chained", 1)
 	for _, command := range []string{"match -t a -o out -s " + minutes + " -s " + hours, "first -t a -o b -s " + minutes, "second -t b -o chained -s " + hours} {
 		cliOutput(t, j.b, strings.Fields("derive create "+command+" --idle-timeout off")...)
