@@ -201,18 +201,19 @@ test("each action has the same effect as the command that it shows", async ({ pa
 });
 
 test("an edit keeps every other field, and does not overwrite a concurrent change", async ({ page, broker }) => {
-  const schema = JSON.stringify({ type: "record", name: "Order", fields: [{ name: "card", type: "string" }] });
+  const fields = ["card", "a"].map((name) => ({ name, type: "string" }));
+  const schema = JSON.stringify({ type: "record", name: "Order", fields });
   await broker.api("POST", "/subjects/orders-value/versions", { schema });
   await seed(broker, []);
   await seed(broker, [], "bad");
-  await broker.cli(["produce", "orders", "--value-subject", "orders-value"], '{"card":"1"}\n');
+  await broker.cli(["produce", "orders", "--value-subject", "orders-value"], '{"card":"1","a":"2"}\n');
   await broker.cli(["module", "push", "--builtin", "redact"]);
   await broker.cli(["module", "push", "--builtin", "enrich"]);
   await broker.cli(["secret", "set", "hmac"], "0123456789abcdef0123");
   const options = "on_error=dead_letter,dead_letter_topic=bad,memory=32MiB,fuel=5000000,batch_fuel=9000000,decode=true";
   const set = [
     ...["pipeline", "set", "orders", "--all-writes=false", "--stage"],
-    `redact,${options},capabilities=log+metrics,routes=none,config={"mask":["card"],"replacement":"old","hash":["card"],"key":{"$secret":"hmac"}}`,
+    `redact,${options},capabilities=log+metrics,routes=none,config={"mask":["card"],"replacement":"old","hash":["a"],"key":{"$secret":"hmac"}}`,
     "--stage",
     'enrich,on_error=skip,routes=eu-*,config={"table":{"2":12345678901234567890,"1":1.0},"field":"f"}',
   ];
