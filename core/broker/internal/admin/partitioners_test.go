@@ -105,7 +105,8 @@ func TestARecordThatAnotherPartitionHasOvertakenIsNotDiscarded(t *testing.T) {
 		s.check(err)
 	}
 	_, _, err := s.PutDerivation(t.Context(), "windows", api.DerivationSpec{
-		Topic: "in", Output: "windows", IdleTimeoutMS: api.IdleTimeoutOff, Stages: []api.Stage{{Module: "aggregate", Config: []byte(`{"size":"1m","grace":"0s"}`)}},
+		Topic: "in", Output: "windows", IdleTimeoutMS: api.IdleTimeoutOff,
+		Stages: []api.Stage{{Module: "aggregate", Config: []byte(`{"size":"1m","grace":"0s"}`), OnError: api.OnErrorDrop}},
 	}, nil)
 	s.check(err)
 	put(0, 0, 2)
