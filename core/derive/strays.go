@@ -110,7 +110,9 @@ func (c *strayCheck) note(ctx context.Context, command metadata.NoteStrays) erro
 	if command.Found != "" || command.Keyless {
 		t.logger.Info("a group may span partitions", "cause", cmp.Or(command.Found, "a record has no key"))
 	}
-	if c.refresh(ctx); c.state == before.state && c.candidates == before.candidates {
+	c.refresh(ctx)
+	noted := command.KeyFormat != "" && c.image != before.image
+	if !noted && c.state == before.state && c.candidates == before.candidates {
 		select {
 		case <-ctx.Done():
 		case <-time.After(firstPause):

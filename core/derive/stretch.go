@@ -253,7 +253,7 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 			return batch.BaseOffset(), err
 		}
 	}
-	found, err := keySchemas{s}.unify(ctx, x.All(), batch.BaseOffset())
+	found, err := keySchemas{s}.unify(ctx, x.All(), batch)
 	if err != nil {
 		return 0, err
 	} else if found == nil && !batch.IsControl() { // the key of a tick belongs to no group

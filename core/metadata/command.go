@@ -252,10 +252,11 @@ func (c PutDerivation) kind() (string, int) {
 		since(10, needsTableVersion(c.Stages)),
 		since(11, c.Grouping != nil || prunes(c.Stages) || slices.ContainsFunc(c.Stages, func(s Stage) bool { return s.KeepsKeys })),
 		since(12, len(c.Inputs) > 0), since(13, len(c.Restart) > 0), since(14, c.hasTimeDefaults()),
-		since(14, len(c.NewTopics) > 0 || keepsLateRecords(c.Stages)))
+		since(14, len(c.NewTopics) > 0 || keepsLateRecords(c.Stages) || c.Grouping.hasKeyValues()))
 }
 func (c AlterDerivation) kind() (string, int) {
-	return "alter_derivation", max(since(2, c.Grouping != nil || c.Skip != nil), since(3, c.Skip != nil && c.Skip.Topic != ""))
+	return "alter_derivation", max(since(2, c.Grouping != nil || c.Skip != nil), since(3, c.Skip != nil && c.Skip.Topic != ""),
+		since(4, c.Grouping.hasKeyValues()))
 }
 
 // pausesOrIdentifies reports whether a stage has on_error=pause or an id.

@@ -234,6 +234,9 @@ type Derivation struct {
 	// KeySchema is the id of the schema in which a count by key stores its groups, or KeySchemaUnseen. It is 0 if the state
 	// may have them in any schema. It needs FlowVersion.
 	KeySchema int `json:"key_schema,omitempty"`
+	// KeyFormat is the spelling in which state by key stores its groups, or KeyFormatUnseen; see keyvalue.FormatOf. It is empty if
+	// the state began before DefaultsVersion, and may have any spelling.
+	KeyFormat string `json:"key_format,omitempty"`
 	// PassesTime means that its state has begun under WindowsVersion, so that a window advances the stream time of later stages.
 	// Their results then belong to other source offsets: records that were derived in part under the other rule would lose or
 	// repeat some.

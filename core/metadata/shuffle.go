@@ -50,6 +50,9 @@ type Shuffle struct {
 	Overtakes bool `json:"overtakes,omitempty"`
 	// Merged is as in Grouping.
 	Merged bool `json:"merged,omitempty"`
+	// KeyValues means that a join stores and partitions records by the values of their keys, and not by their spellings. It
+	// changes only when the state begins anew, and needs DefaultsVersion.
+	KeyValues bool `json:"key_values,omitempty"`
 }
 
 // Orders reports whether the repartitioning of a version with some stages was made for Grouping.Orders.
@@ -77,7 +80,11 @@ type Grouping struct {
 	Orders bool `json:"orders,omitempty"`
 	// Merged means that a derivation upstream has given the rows new keys, so their order in a partition says nothing.
 	Merged bool `json:"merged,omitempty"`
+	// KeyValues means that the module of a join supports Shuffle.KeyValues.
+	KeyValues bool `json:"key_values,omitempty"`
 }
+
+func (g *Grouping) hasKeyValues() bool { return g != nil && g.KeyValues }
 
 // Spans reports whether a group can be in several partitions of a source. old is nil for a new derivation.
 func (g Grouping) Spans(source *Topic, old *Derivation) bool {
@@ -176,7 +183,7 @@ func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error
 	var was *Shuffle
 	if old != nil {
 		was, d.Strays, d.RuledOut, d.KeySchema = old.Shuffle, old.Strays, old.RuledOut, old.KeySchema
-		d.PassesTime = old.PassesTime
+		d.PassesTime, d.KeyFormat = old.PassesTime, old.KeyFormat
 	}
 	if g == nil && was == nil {
 		return nil
@@ -205,6 +212,12 @@ func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error
 	}
 	d.Shuffle = new(*was)
 	d.Shuffle.Stage, d.Shuffle.By, d.Shuffle.Head, d.Shuffle.Merged = g.Stage, g.By, d.Version, g.Merged
+	if inherited == "" && g.Stateful && g.KeyValues != was.KeyValues {
+		d.Shuffle.KeyValues, d.Removed = g.KeyValues, nil
+	} else if inherited != "" && was.KeyValues && !g.KeyValues {
+		return errcode.New(errcode.InvalidPipeline, "derivation %s: the state of stage %q needs a join that compares keys by value; "+
+			"use the current module, or give each stateful stage a new id to start with empty state", d.Name, inherited)
+	}
 	switch {
 	case was.By == GroupByPartition && inherited != "" && (!g.Regroups || g.WasSplit):
 		d.Shuffle.By = was.By
@@ -218,7 +231,8 @@ func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error
 	}
 	head, _ := d.current().divide()
 	for _, r := range old.Revisions() {
-		if other, _ := r.divide(); r.Shuffle != nil && r.Shuffle.By == d.Shuffle.By && SameStages(other, head) {
+		if other, _ := r.divide(); r.Shuffle != nil && r.Shuffle.By == d.Shuffle.By && r.Shuffle.KeyValues == d.Shuffle.KeyValues &&
+			SameStages(other, head) {
 			d.Shuffle.Head = r.Shuffle.Head
 		}
 	}
@@ -232,6 +246,7 @@ func (s shuffles) replay(g *Grouping, old, d *Derivation) error {
 	}
 	if g == nil {
 		g = &Grouping{Stage: old.Shuffle.Stage, By: old.Shuffle.By, Stateful: true, Regroups: true, Merged: old.Shuffle.Merged}
+		g.KeyValues = old.Shuffle.KeyValues
 		if g.Orders = old.Shuffle.Orders(d.Stages); g.By == GroupByPartition {
 			g.By = GroupByKey
 		}
@@ -256,10 +271,15 @@ func (s shuffles) replay(g *Grouping, old, d *Derivation) error {
 // beginState prepares a derivation that begins without state.
 func (s shuffles) beginState(g *Grouping, d *Derivation) {
 	g.expectKeySchema(d)
+	if g.Stateful && d.KeyFormat == "" && s.AgreedVersion() >= DefaultsVersion { // a replay keeps the format of its results
+		d.KeyFormat = KeyFormatUnseen
+	}
 	d.PassesTime = d.PassesTime || g.Stateful && s.AgreedVersion() >= WindowsVersion
 }
 
-func (g *Grouping) shuffle() Shuffle { return Shuffle{Stage: g.Stage, By: g.By, Merged: g.Merged} }
+func (g *Grouping) shuffle() Shuffle {
+	return Shuffle{Stage: g.Stage, By: g.By, Merged: g.Merged, KeyValues: g.KeyValues}
+}
 
 func (g *Grouping) check(d *Derivation) error {
 	if g == nil || g.Stage < 0 || g.Stage > len(d.Stages) || g.Stage == len(d.Stages) && !g.Orders {

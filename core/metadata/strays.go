@@ -33,6 +33,9 @@ const (
 // KeySchemaUnseen is the KeySchema of a derivation that has not yet read a key with a schema.
 const KeySchemaUnseen = -1
 
+// KeyFormatUnseen is the KeyFormat of a derivation that has not yet read a key.
+const KeyFormatUnseen = "unseen"
+
 // NoteStrays reports the next record of a derivation's partition. It repartitions the derivation, which keeps its state, or
 // pauses it if that cannot bring the group together. It does nothing if the derivation has changed or stopped.
 type NoteStrays struct {
@@ -52,9 +55,11 @@ type NoteStrays struct {
 	Overtaken string `json:"overtaken,omitempty"`
 	// KeySchema is set, alone, for the first key with a schema. It becomes the derivation's KeySchema.
 	KeySchema int `json:"key_schema,omitempty"`
+	// KeyFormat is set for the first key, with the KeySchema of that key. It becomes the derivation's KeyFormat.
+	KeyFormat string `json:"key_format,omitempty"`
 }
 
-func (NoteStrays) kind() (string, int) { return "note_strays", 1 }
+func (c NoteStrays) kind() (string, int) { return "note_strays", since(2, c.KeyFormat != "") }
 
 func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 	step := next.DerivationByID(c.ID)
@@ -62,7 +67,7 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 		return Result{}, nil
 	}
 	d := *step.Declared()
-	pins := c.KeySchema > 0 && d.KeySchema == KeySchemaUnseen
+	pins := c.KeyFormat != "" && d.KeyFormat == KeyFormatUnseen || c.KeySchema > 0 && d.KeySchema == KeySchemaUnseen && d.KeyFormat == ""
 	fed := c.Fed && d.Shuffle == nil && slices.ContainsFunc(d.Stages, Stage.hasState)
 	overtaken := c.Overtaken != "" && d.Shuffle != nil && d.Shuffle.Overtakes
 	if !pins && !fed && !overtaken && !d.ChecksStrays() || d.Version != c.Version || d.Paused || d.Held {
@@ -72,13 +77,16 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 	stage := slices.IndexFunc(d.Stages, Stage.hasState)
 	switch {
 	case pins:
-		d.KeySchema = c.KeySchema
+		d.KeyFormat = c.KeyFormat
+		if c.KeySchema > 0 && d.KeySchema == KeySchemaUnseen {
+			d.KeySchema = c.KeySchema
+		}
 	case overtaken:
 		d.Shuffle = new(*d.Shuffle)
 		d.Shuffle.Overtakes = false
 		d.halt(at, fmt.Sprintf("paused: %s is for a window that another partition had closed before the derivation was repartitioned; "+
 			"replay the derivation to count such records, or resume it to discard them as late", c.Overtaken))
-	case c.KeySchema != 0, c.Overtaken != "":
+	case c.KeySchema != 0, c.KeyFormat != "", c.Overtaken != "":
 		return Result{}, nil
 	case d.Strays == StraysNone && c.RuledOut != 0 && d.RuledOut|c.RuledOut != AllPartitioners:
 		d.RuledOut |= c.RuledOut

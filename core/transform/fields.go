@@ -25,6 +25,7 @@ type step struct {
 
 	earlyRekey bool // see builtin.KeepsTombstones
 	joinsKeys  bool // see serde.Stage.ComparesKeys
+	keyValues  bool // see builtin.ComparesKeyValues
 }
 
 // describeAll describes resolved stages.
@@ -49,6 +50,7 @@ func (l *Loader) describeAll(ctx context.Context, image *metadata.Image, stages 
 		name := builtin.Name(hash)
 		all[i] = step{Stage: s, Plugin: builtin.Describe(name, config), plugin: name, sha256: m.SHA256, keyHash: builtin.HashesKeys(name, config)}
 		all[i].rekey, all[i].earlyRekey = builtin.Tombstones(name, config), builtin.KeepsTombstones(hash)
+		all[i].keyValues = builtin.ComparesKeyValues(hash)
 	}
 	return all, nil
 }

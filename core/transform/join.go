@@ -10,7 +10,6 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
-	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
@@ -91,13 +90,17 @@ func (s Spec) input() metadata.Input {
 }
 
 // configureJoin completes the stage that joins. The module gets the inputs as a setting.
-func configureJoin(spec Spec, s *pipeline.StageSpec) error {
+func configureJoin(spec Spec, join step, s *pipeline.StageSpec) error {
 	if len(spec.Inputs) != 2 {
 		return errcode.New(errcode.InvalidPipeline, "%s: join runs only in a derivation with two inputs; declare exactly two", spec.Name)
 	}
 	var inputs []map[string]string
 	for _, in := range spec.Inputs {
-		inputs = append(inputs, map[string]string{"topic": in.Topic, "by": cmp.Or(in.Key, metadata.GroupByKey)})
+		input := map[string]string{"topic": in.Topic, "by": cmp.Or(in.Key, metadata.GroupByKey)}
+		if join.keyValues && !spec.joinsKeyValues(join) {
+			input["keys"] = "spellings"
+		}
+		inputs = append(inputs, input)
 	}
 	settings := map[string]json.RawMessage{}
 	if len(s.Config) > 0 && json.Unmarshal(s.Config, &settings) != nil || settings == nil || settings["inputs"] != nil {
@@ -147,20 +150,4 @@ func anyCodec(s pipeline.StageSpec) func(context.Context) pipeline.Codec {
 		return s.NewCodec
 	}
 	return s.OptionalCodec
-}
-
-// joinGroup returns the group of a record that is joined by its key. codec may be nil.
-func joinGroup(codec pipeline.Codec, key []byte) ([]byte, error) {
-	keys, ok := codec.(interface {
-		DecodeKey(dst, key []byte) ([]byte, bool, error)
-	})
-	if ok {
-		text, decoded, err := keys.DecodeKey(nil, key)
-		if err != nil {
-			return nil, err
-		} else if decoded {
-			key = text
-		}
-	}
-	return shuffle.JoinGroup(key), nil
 }

@@ -305,13 +305,16 @@ func (l *Loader) configureStages(ctx context.Context, spec Spec, all steps, stag
 		stages[i].Config = all[i].withDefaultGrace(stages[i].Config)
 		switch all[i].plugin {
 		case joinPlugin:
-			if err := configureJoin(spec, &stages[i]); err != nil {
+			if err := configureJoin(spec, all[i], &stages[i]); err != nil {
 				return err
 			}
 		case "aggregate":
 			configureAggregate(&stages[i], described[i+1:], spec.PassesTime)
 		}
 		l.setInputCodecs(ctx, spec, all, i, &stages[i])
+		if all[i].keyValues && builtin.ReadsKey(all[i].plugin, stages[i].Config) {
+			stages[i].DecodeKeys = l.schemas.KeyDecoder(func(topic string) string { return keySubject(l.Image(), topic) })
+		}
 		stages[i].Rekeys, stages[i].CheckRekey = all[i].followsTombstones(), l.checkTombstones(spec, all, i)
 		stages[i].ComparesKeys, stages[i].InSourceTime = shuffle.GetsSourceKeys(described, i), all[:i].keepJoinTimes(spec)
 		if spec.PassesTime {

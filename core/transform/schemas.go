@@ -32,6 +32,9 @@ func (l *Loader) setCodec(ctx context.Context, spec Spec, all steps, index int, 
 	if t := l.Image().Topic(spec.Topic); stage.Tombstones != nil && spec.Place == abi.PlaceWrite && t != nil && t.Compacted() {
 		stage.Tombstones.Strict, stage.Tombstones.Always = true, true // a derivation has Input.Rekey for that
 	}
+	if stage.ComparesKeys && spec.joinsKeyValues(all[index]) {
+		stage.KeySubject = func() string { return keySubject(l.Image(), spec.Topic) }
+	}
 	stage.Waits, stage.Members = spec.Place == abi.PlaceDerivation, s.Members
 	stage.Upstream = l.upstream(func(w *originWalk, at position) { w.stageInput(spec, all[:index], at) })
 	if stage.Target.SchemaID != 0 {
@@ -54,6 +57,11 @@ func (l *Loader) setCodec(ctx context.Context, spec Spec, all steps, index int, 
 // valueSubject returns the subject that has the versions of a topic's values.
 func valueSubject(image *metadata.Image, topic string) string {
 	return cmp.Or(requirement(image, topic).Value, topic+"-value")
+}
+
+// keySubject is valueSubject for keys.
+func keySubject(image *metadata.Image, topic string) string {
+	return cmp.Or(requirement(image, topic).Key, topic+"-key")
 }
 
 // Builtin returns the built-in plugin that the module with a SHA-256 is, with or without signatures, or "".

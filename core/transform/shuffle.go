@@ -53,7 +53,7 @@ type Partitioning struct {
 	ForeignKeys bool
 	partitioner metadata.Partitioners // as in metadata.Shuffle
 
-	joinsKeys bool                                 // the selector gets the result of shuffle.JoinGroup
+	joinsKeys bool                                 // a join takes the records by their keys
 	selector  *shuffle.Selector                    // nil unless Output is a shuffle topic
 	newCodec  func(context.Context) pipeline.Codec // of the stage that groups; it or its result is nil if that gets values as they are
 }
@@ -98,6 +98,7 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec, all steps) (_ *P
 	if p.selector, err = shuffle.NewSelector(by); err != nil {
 		return nil, errcode.New(errcode.InvalidPipeline, "%s: %w", spec.Name, err)
 	}
+	p.selector.KeyValues = spec.Shuffle.KeyValues
 	if !p.selector.ReadsValue() && !p.joinsKeys {
 		return p, nil
 	}
@@ -117,11 +118,30 @@ func shuffleStages(all steps) []shuffle.Stage {
 	stages := make([]shuffle.Stage, len(all))
 	for i, s := range all {
 		stages[i] = shuffle.Stage{Plugin: s.plugin, Config: s.Stage.Config, Stateful: s.StateName != "", KeepsKeys: s.Stage.KeepsKeys}
+		stages[i].KeyValues = s.keyValues
 		if s.SetsKeys {
 			stages[i].Plugin = "rekey"
 		}
 	}
 	return stages
+}
+
+// joinsKeyValues reports whether a join compares keys by value. One that continues older state compares their spellings.
+func (s Spec) joinsKeyValues(join step) bool {
+	return join.keyValues && (s.Shuffle == nil || s.Shuffle.KeyValues)
+}
+
+// decodedKey returns a key as a join gets it. codec may be nil.
+func decodedKey(codec pipeline.Codec, key []byte) ([]byte, error) {
+	keys, ok := codec.(interface {
+		DecodeKey(dst, key []byte) ([]byte, bool, error)
+	})
+	if ok {
+		if text, decoded, err := keys.DecodeKey(nil, key); decoded || err != nil {
+			return text, err
+		}
+	}
+	return key, nil
 }
 
 // Assign sets the Partition of each record that goes from a source partition to the shuffle topic. A record that cannot be
@@ -144,7 +164,9 @@ func (p *Partitioning) Assign(ctx context.Context, records []pipeline.Emitted, k
 		}
 		var err error
 		if p.joinsKeys {
-			key, err = joinGroup(codec, key)
+			if key, err = decodedKey(codec, key); !p.selector.KeyValues {
+				key = shuffle.JoinGroup(key)
+			}
 		} else if codec != nil && value != nil && (passer == nil || !passer.PassesInput(value)) {
 			decoded, err = codec.Decode(decoded[:0], value)
 			value = decoded

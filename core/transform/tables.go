@@ -10,6 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/lookup"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -45,6 +46,7 @@ func (l *Loader) bindTables(image *metadata.Image, spec Spec, steps steps, stage
 			return nil, errcode.From(err).Reword("%s: stage %d: %w", spec.Name, i, err)
 		}
 		stages[i].OpenTables, all = withPlainRows(binding.Open, l.schemas.PlainCodecs(rows)), append(all, binding)
+		stages[i].LooksUpEach, stages[i].ExpectsRows = steps[i].plugin == "lookup", builtin.ExpectsRows(steps[i].plugin, stages[i].Config)
 	}
 	if all == nil {
 		return nil, nil

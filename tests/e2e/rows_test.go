@@ -169,7 +169,7 @@ func (f *fieldFlow) countsSurviveAKeySchema() {
 	for _, c := range []struct {
 		id, count int
 		region    string
-	}{{first, 1, ""}, {wider, 2, ""}, {extended, 3, "\x00"}, {extended, 1, "\x02\x04eu"}, {unrelated, 1, ""}} {
+	}{{first, 1, ""}, {wider, 2, ""}, {extended, 3, "\x00"}, {extended, 1, "\x02\x04eu"}, {unrelated, 4, ""}} {
 		for user := range int64(users) {
 			own := key(c.id, user) + c.region
 			f.send("visits", record.PartitionForKey([]byte(own), partitions), 0, own, "{}")

@@ -59,6 +59,9 @@ type StageSpec struct {
 	CheckRekey func(context.Context, Rekeying) error
 	// ComparesKeys gives a stateful module the keys of State.Keys.
 	ComparesKeys bool
+	// DecodeKeys, if set, returns copies of a topic's records with the keys that a stateless module gets, or nil if it gets their own.
+	// An output that inherits its key has the original one. An error ends the run.
+	DecodeKeys func(ctx context.Context, topic string, records []record.Record) ([]record.Record, error)
 	// PlainKeys leaves the keys of a module's results as it makes them, also if they equal a decoded key.
 	PlainKeys bool
 	// InSourceTime means that the source's watermark holds for the stage's input, although earlier stages change timestamps.
@@ -88,6 +91,9 @@ type StageSpec struct {
 	// OpenTables, if set, provides the stage's Tables for one run. It may wait; its error ends the run.
 	OpenTables func(context.Context) (TableReader, error)
 	Tables     []string
+	// LooksUpEach means that the module needs one row for each value. A record that lacks the key then counts as a miss too, and
+	// one that is tried in several spellings counts once. ExpectsRows means that a stage which never finds a row is wrong.
+	LooksUpEach, ExpectsRows bool
 	// LetterHeaders follow the diagnostic headers of the stage's dead letters.
 	LetterHeaders []record.RecordHeader
 }
@@ -183,6 +189,8 @@ type stage struct {
 	tables     []string
 	openTables func(context.Context) (TableReader, error) // nil without tables
 
+	looksUpEach, expectsRows bool
+
 	letterHeaders []record.RecordHeader
 
 	plainOutputs bool // see abi.ExportPlainOutputs
@@ -190,6 +198,7 @@ type stage struct {
 	rekeys       bool
 	checkRekey   func(context.Context, Rekeying) error
 	comparesKeys bool
+	decodeKeys   func(context.Context, string, []record.Record) ([]record.Record, error)
 	decodedKeys  bool // see abi.ExportDecodedKeys
 	plainKeys    bool // see StageSpec.PlainKeys
 	inSourceTime bool // see StageSpec.InSourceTime
@@ -225,7 +234,8 @@ func Compile(ctx context.Context, e *engine.Engine, source ModuleSource, spec Sp
 			st.newCodec = s.OptionalCodec
 		}
 		st.tables, st.openTables, st.keepsKeys, st.rekeys = s.Tables, s.OpenTables, s.KeepsKeys, s.Rekeys
-		st.checkRekey, st.comparesKeys = s.CheckRekey, s.ComparesKeys
+		st.checkRekey, st.comparesKeys, st.decodeKeys = s.CheckRekey, s.ComparesKeys, s.DecodeKeys
+		st.looksUpEach, st.expectsRows = s.LooksUpEach, s.ExpectsRows
 		if st.stateful {
 			st.stateName = p.nameState(cmp.Or(s.StateName, s.Module))
 		}

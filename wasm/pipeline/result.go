@@ -57,6 +57,7 @@ type Result struct {
 	Own      []Emitted // records of this topic; their sources never decrease
 	Routed   []Emitted // records of other topics
 	Faults   []Fault   // in the order in which they occurred
+	Lookups  []Lookups // of the stages that have read tables
 
 	outcomes []Outcome // beside Verdicts
 
@@ -132,7 +133,7 @@ func (r *Result) reset(records int, brief bool) {
 	clear(r.actions)
 	clear(r.offered[:cap(r.offered)])
 	clear(r.Faults)
-	r.Faults = r.Faults[:0]
+	r.Faults, r.Lookups = r.Faults[:0], r.Lookups[:0]
 	r.Kept, r.Verdicts, r.Own, r.Routed, r.actions = r.Kept[:0], r.Verdicts[:0], r.Own[:0], r.Routed[:0], r.actions[:0]
 	r.records, r.left, r.brief, r.seen, r.changed, r.refused = records, 0, brief, 0, false, false
 	r.arena.Reset()

@@ -94,6 +94,7 @@ type run struct {
 	held    int64   // bytes of what the run made that count as memory of modules
 
 	tables  stageTables // of current
+	shown   shownKeys
 	windows windowResults
 
 	state   *State  // nil unless a stage is stateful
@@ -105,7 +106,7 @@ type run struct {
 
 // stage takes all records of r.from through s.
 func (r *run) stage(s *stage) error {
-	r.current, r.failed = s, 0
+	r.current, r.failed, r.shown = s, 0, shownKeys{}
 	r.outcome, r.use = engine.Outcome{}, engine.Usage{Trial: r.in.Trial}
 	var err error
 	if s.openTables != nil {
@@ -190,6 +191,9 @@ func (r *run) process(a, b int, searching bool) error {
 		return r.halves(a, b)
 	}
 	r.selectRecords(a, b)
+	if err := r.decodeKeys(a); err != nil {
+		return err
+	}
 	if r.pipeline.place == abi.PlaceDerivation {
 		r.use.Endless = 0 // records may be run again, in other batches: what becomes of one must not depend on the others
 	}

@@ -96,6 +96,10 @@ func (r *Result) join(h *half, first int) {
 		f.Source = h.index[f.Source]
 		r.Faults = append(r.Faults, f)
 	}
+	for _, counts := range h.result.Lookups {
+		counts.Stage += first
+		r.Lookups = append(r.Lookups, counts)
+	}
 	for i := range h.result.Own {
 		h.result.Own[i].Source = h.index[h.result.Own[i].Source]
 	}

@@ -45,6 +45,16 @@ func tablesOf(stages []StageSpec) string {
 type stageTables struct {
 	names  []string
 	source abi.Tables
+	found  int64
+	missed int64
+}
+
+// Lookups counts what one stage has asked its tables during a run.
+type Lookups struct {
+	Stage         int
+	Module        string // as in Fault
+	Found, Missed int64
+	ExpectsRows   bool // see StageSpec
 }
 
 func (t *stageTables) Get(table string, key []byte) (value []byte, found bool, err error) {
@@ -54,6 +64,11 @@ func (t *stageTables) Get(table string, key []byte) (value []byte, found bool, e
 	value, found, err = t.source.Get(table, key)
 	if err != nil && !errors.As(err, new(*AbortError)) && !errors.Is(err, abi.ErrLookup) {
 		err = fmt.Errorf("%w: %w", abi.ErrLookup, err)
+	}
+	if found {
+		t.found++
+	} else if err == nil {
+		t.missed++
 	}
 	return value, found, err
 }
@@ -78,7 +93,27 @@ func (r *run) callsWithTables() error {
 	if r.pipeline.place == abi.PlaceWrite {
 		r.refuseRouted()
 	}
-	return r.calls()
+	err = r.calls()
+	r.countLookups()
+	return err
+}
+
+// countLookups adds the lookups of the current stage to the result.
+func (r *run) countLookups() {
+	s := r.current
+	counts := Lookups{Stage: s.index, Module: s.label, Found: r.tables.found, Missed: r.tables.missed, ExpectsRows: s.expectsRows}
+	if s.looksUpEach {
+		var values int64
+		for i := range r.from.records {
+			if r.from.records[i].Value != nil {
+				values++
+			}
+		}
+		counts.Missed = max(values-counts.Found, 0)
+	}
+	if counts.Found+counts.Missed > 0 {
+		r.out.Lookups = append(r.out.Lookups, counts)
+	}
 }
 
 // A producer's retry runs a write pipeline again, possibly after a table has changed, and must route exactly what the

@@ -311,21 +311,6 @@ func TestDifferentKeysStayApart(t *testing.T) {
 	})
 }
 
-func TestKeyText(t *testing.T) {
-	for text, want := range map[string]string{
-		`"a"`: `a`, `"a\"\u00e9"`: `a"é`, `""`: ``, `42`: `42`, `true`: `true`,
-		`{"id":9007199254740993}`: `9007199254740993`, `{ "id": "x" }`: `x`, `{"id":null}`: `{"id":null}`,
-		`{"b":1, "a":{"d":"x","c":[2]}}`: `{"a":{"c":[2],"d":"x"},"b":1}`, `{"id":1}x`: `{"id":1}x`, `{`: `{`,
-		`{"schema":{},"payload":{"id":4.20e1}}`: `42`, ` {"payload":"a","schema":null}`: `a`, `{"schema":1,"payload":2}`: `{"payload":2,"schema":1}`,
-		`[-0.0,1.50,"7","07",1e-2,12e70]`: `[0,1.5,7,"07",0.01,12e70]`, `{"a":1,"a":2}`: `{"a":1,"a":2}`, `[01]`: `[01]`,
-		`42.00`: `42`, `"42.0"`: `42`, `1.10`: `1.10`, `1e5`: `1e5`, `042.0`: `042.0`, `10`: `10`,
-	} {
-		if got := string(new(normalizer).normalize([]byte(text), nil).text); got != want {
-			t.Errorf("%s becomes %s, want %s", text, got, want)
-		}
-	}
-}
-
 // BenchmarkGet reads random rows of about 80 bytes from a table of a million.
 func BenchmarkGet(b *testing.B) {
 	const keys = 1_000_000

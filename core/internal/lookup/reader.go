@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
@@ -180,7 +181,7 @@ func (r *reader) get(t *openTable, key []byte) (value []byte, found bool, err er
 		t.misses++
 		return nil, false, nil
 	}
-	if t.hits++; !framed(value) {
+	if t.hits++; !serde.MayHaveSchema(value) {
 		return value, true, nil
 	}
 	if t.codec == nil {
@@ -219,7 +220,7 @@ func (r *reader) Close() {
 	r.keys.close()
 	clear(r.tables)
 	r.ctx, r.tables, r.binding, r.keys.schemas = nil, r.tables[:0], nil, nil
-	if max(cap(r.key), cap(r.entry), cap(r.text), cap(r.keys.json), cap(r.keys.filtered), r.keys.size()) <= maxKeptBytes {
+	if max(cap(r.key), cap(r.entry), cap(r.text), cap(r.keys.json), cap(r.keys.filtered), r.keys.Size()) <= maxKeptBytes {
 		readers.Put(r)
 	}
 }

@@ -18,7 +18,10 @@ type Value<'a> = Box<dyn Val + 'a>;
 pub fn of<'a>(r: &Record<'a>, name: &str) -> Result<Value<'a>, String> {
     Ok(match name {
         "value" => parse(r.value().unwrap_or(b"null"))?,
-        "key" => text_or_null(r.key()),
+        "key" => match r.key() {
+            Some(key) => Box::new(string(json::key_value(key.into()))),
+            None => Box::new(CelNull),
+        },
         "headers" => {
             let headers =
                 r.headers().map(|(name, value)| (CelMapKey::String(string(name.into())), text_or_null(value)));

@@ -1,10 +1,8 @@
 //! Computes keys. Their spelling is that of the plugin rekey.
 
 use crate::setting::{Refusal, Setting};
-use expr::{Facts, Reads, Scope, MAX_BYTES, TOO_LARGE};
-use json::{append_key_part, elements, kind, Kind, Settings};
-
-const SEPARATOR: u8 = b':';
+use expr::{Facts, Reads, Scope};
+use json::{elements, kind, Kind, Settings};
 
 pub struct Key {
     parts: Vec<Setting>,
@@ -45,18 +43,9 @@ impl Key {
 
     /// A key of several parts is written to `joined`.
     pub fn of<'a>(&'a self, facts: &Facts<'a>, joined: &'a mut Vec<u8>) -> Result<&'a [u8], Refusal> {
-        if let [part] = &self.parts[..] {
-            return part.required(facts.text(&part.expression));
-        }
-        joined.clear();
-        for part in &self.parts {
-            let text = part.required(facts.text(&part.expression))?;
-            if joined.len() + text.len() > MAX_BYTES {
-                return Err(part.fault(TOO_LARGE));
-            }
-            append_key_part(text, SEPARATOR, joined);
-            joined.push(SEPARATOR);
-        }
-        Ok(&joined[..joined.len() - 1])
+        facts.build_key(self.parts.iter().map(|part| &part.expression), joined).map_err(|(index, fault)| {
+            let part = &self.parts[index];
+            fault.map_or_else(|| part.missing(), |why| part.fault(why))
+        })
     }
 }

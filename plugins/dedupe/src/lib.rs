@@ -50,7 +50,7 @@ impl Dedupe {
         }
         let mut seen = HashMap::with_capacity(first.batch.len());
         for r in first.batch.records() {
-            let fate = self.identity.non_null(&r).map(|part| {
+            let fate = self.identity.compared(&r).map(|part| {
                 if let Some(earlier) = part.and_then(|part| seen.insert(part, r.index())) {
                     self.fates[earlier] = Ok(false);
                 }
@@ -71,7 +71,7 @@ impl Dedupe {
                 self.fates.push(Ok(true));
                 continue;
             }
-            let fate = self.identity.non_null(&r).map(|part| {
+            let fate = self.identity.compared(&r).map(|part| {
                 let Some(part) = part else { return true };
                 let kept = seen.entry(part).or_insert((r.index(), r.key()));
                 if !tombstones.is_empty() && is_recreated(&mut tombstones, r.key(), *kept) {

@@ -95,6 +95,7 @@ impl Parser<'_> {
             Term::Part(subject) => match plain(relation) {
                 Ok(test) => {
                     self.dashes.truncate(dashes);
+                    let test = if subject == Subject::Key { crate::key::by_value(test) } else { test };
                     plain_test(subject, test, negated)
                 }
                 Err(relation) => self.computed(Term::Part(subject), relation),

@@ -24,7 +24,7 @@ impl<'a> Facts<'a> {
         let (e, negated) = if let Expr::Not(inner) = e { (&**inner, true) } else { (e, false) };
         let holds = match e {
             Expr::Test(Subject::Field(path), test) => self.field_passes(*path, test),
-            Expr::Test(Subject::Key, test) => self.part_passes(self.record.key(), test),
+            Expr::Test(Subject::Key, test) => self.test_key(|key| self.part_passes(key, test)),
             Expr::Computed(comparison) => self.relates(comparison),
             _ => self.evaluate(e),
         };
@@ -93,7 +93,7 @@ impl<'a> Facts<'a> {
         match subject {
             Subject::Field(path) => self.field_passes(*path, test),
             Subject::Value => part(self.record.value()),
-            Subject::Key => part(self.record.key()),
+            Subject::Key => self.test_key(part),
             Subject::Header(name) => part(self.record.header(name).flatten()),
             Subject::Topic => part(Some(self.record.batch.topic())),
             Subject::Partition => part(Some(self.record.batch.partition().to_string().as_bytes())),

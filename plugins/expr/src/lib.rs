@@ -8,6 +8,7 @@ mod comparisons;
 mod decimal;
 mod eval;
 mod functions;
+mod key;
 mod lexer;
 mod numeral;
 mod operands;

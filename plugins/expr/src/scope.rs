@@ -261,6 +261,11 @@ impl Scope {
         parser::number_of(Path(vec![name.into()]), &mut self.names)
     }
 
+    /// The fields of the value that the expressions read.
+    pub fn fields(&self) -> &[Path] {
+        &self.names
+    }
+
     /// Call this after the last addition.
     pub fn prepare(&mut self) {
         (self.paths, self.last) = (Paths::new(&self.names), Paths::new(&self.names));

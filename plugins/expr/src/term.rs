@@ -126,7 +126,7 @@ impl<'a> Facts<'a> {
             Subject::Field(path) if !self.has(*path) => None,
             Subject::Field(_) => self.scratch.fail("a path matches several fields; split the array first"),
             Subject::Value => self.record.value().map(Value::Bytes),
-            Subject::Key => self.record.key().map(Value::Bytes),
+            Subject::Key => self.key().map(Value::Bytes),
             Subject::Header(name) => self.record.header(name)?.map(Value::Bytes),
             Subject::Topic => Some(Value::Bytes(self.record.batch.topic())),
             Subject::Partition => Value::integer(self.record.batch.partition().into()),

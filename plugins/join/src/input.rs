@@ -1,12 +1,14 @@
 //! One of the two inputs: its name in results, and the key of its records.
 
-use json::{leaves, plain_value, text, Identity, Settings, Unusable};
+use json::{key_value, leaves, plain_value, text, Identity, Settings, Unusable};
 use std::borrow::Cow;
 use wasmill::{bytes::find, Record};
 
 pub struct Input {
     pub topic: String,
     identity: Identity,
+    /// False for state from release 0.5.0 or earlier, which is stored under the results of `spelled_key`.
+    by_value: bool,
 }
 
 impl Input {
@@ -14,8 +16,9 @@ impl Input {
     pub fn new(mut settings: Settings) -> Result<Self, String> {
         let topic = settings.string("topic")?.unwrap_or_default();
         let identity = Identity::new(&mut settings)?;
+        let by_value = settings.choice("keys", &[("values", true), ("spellings", false)])?;
         settings.finish()?;
-        Ok(Input { topic, identity })
+        Ok(Input { topic, identity, by_value })
     }
 
     /// The name of the key in messages.
@@ -29,16 +32,21 @@ impl Input {
             return Err((json::CODE_NOT_JSON, "the value is not UTF-8".into()));
         }
         let key = match self.identity {
-            Identity::Key => leaves(value, |_| ()).map(|()| r.key().map(plain_key)).map_err(Unusable::from),
+            Identity::Key => leaves(value, |_| ()).map(|()| r.key().map(Cow::from)).map_err(Unusable::from),
             _ => self.identity.non_null(r),
         };
-        key.map_err(|why| self.identity.explain(why))
+        Ok(match key.map_err(|why| self.identity.explain(why))? {
+            Some(key) if self.by_value => Some(key_value(key)),
+            Some(_) if matches!(self.identity, Identity::Key) => r.key().map(spelled_key),
+            other => other,
+        })
     }
 }
 
 /// Gives a record key that is a JSON string, array or object the form that a field has. The broker's `shuffle.JoinGroup`
 /// must put equal results into one partition.
-fn plain_key(key: &[u8]) -> Cow<'_, [u8]> {
+#[inline(never)]
+fn spelled_key(key: &[u8]) -> Cow<'_, [u8]> {
     match key {
         [b'"', .., b'"'] if leaves(key, |_| ()).is_ok() => text(key),
         [b'{' | b'[', ..] => plain_value(key).0,

@@ -2,7 +2,8 @@
 
 use crate::field::strip_root;
 use crate::{
-    plain_value, several_reason, Field, Fields, OnInvalid, Settings, Spelled, Spelling, CODE_NOT_JSON, CODE_SEVERAL,
+    key_value, plain_value, several_reason, Field, Fields, OnInvalid, Settings, Spelled, Spelling, CODE_NOT_JSON,
+    CODE_SEVERAL,
 };
 use std::borrow::Cow;
 use wasmill::json::{kind, Invalid, Kind};
@@ -80,13 +81,26 @@ impl Identity {
         }
     }
 
-    /// The text of the part, in which a field has its plain form; `None` when the record has none.
+    /// The text of the part: the value of a key, or the plain form of a field. `None` when the record has none.
     #[inline(always)]
     pub fn of<'a>(&mut self, r: &Record<'a>) -> Result<Option<Spelled<'a>>, Unusable> {
-        self.part(r, |_| true)
+        match self {
+            Self::Key => Ok(r.key().map(|key| (key_value(key.into()), Spelling::Respelled(key)))),
+            _ => self.part(r, |_| true),
+        }
     }
 
-    /// Like `of`, but a JSON null counts as missing: it does not identify a record.
+    /// Like `non_null`, but a key is its value.
+    #[inline(always)]
+    pub fn compared<'a>(&mut self, r: &Record<'a>) -> Result<Option<Cow<'a, [u8]>>, Unusable> {
+        match self {
+            Self::Key => Ok(r.key().map(|key| key_value(key.into()))),
+            _ => self.non_null(r),
+        }
+    }
+
+    /// Like `of`, but a JSON null counts as missing: it does not identify a record. A key keeps its bytes, because the
+    /// broker gives equal keys one spelling for a stateful stage.
     #[inline(always)]
     pub fn spelled<'a>(&mut self, r: &Record<'a>) -> Result<Option<Spelled<'a>>, Unusable> {
         self.part(r, |field| kind(field) != Kind::Null)

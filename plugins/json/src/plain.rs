@@ -69,7 +69,7 @@ fn write(value: &[u8], depth: usize, to: &mut Vec<u8>) -> Result<(), Invalid> {
 }
 
 /// Uses the escapes of JavaScript, as the broker does.
-fn write_string(text: &[u8], to: &mut Vec<u8>) {
+pub(crate) fn write_string(text: &[u8], to: &mut Vec<u8>) {
     const HEX: &[u8] = b"0123456789abcdef";
     to.push(b'"');
     for &c in text {

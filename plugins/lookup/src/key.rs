@@ -1,6 +1,9 @@
 //! Builds the key that is looked up for a record.
 
-use json::{compact, kind, quote, text, Field, Kind, Path, Settings};
+use crate::value::not_json;
+use crate::Fault;
+use expr::{Expression, Scope, CODE_FAULT};
+use json::{compact, elements, kind, quote, text, Field, Kind, Path, Settings};
 use std::borrow::Cow;
 use std::fmt;
 use std::ops::Range;
@@ -22,6 +25,25 @@ enum Source {
     Field,
     /// For each field, what precedes its value in the object: a brace or comma, the quoted name and a colon.
     Object(Vec<Vec<u8>>),
+    List(Box<List>),
+}
+
+/// Expressions that make a key as they do in the plugin compute.
+struct List {
+    scope: Scope,
+    parts: Vec<Expression>,
+}
+
+impl List {
+    #[inline(never)]
+    fn key<'a>(&'a mut self, r: &'a Record<'a>, joined: &'a mut Vec<u8>) -> Result<Option<&'a [u8]>, Fault> {
+        let (facts, _) = self.scope.read(r, r.value(), false).map_err(not_json)?;
+        match facts.build_key(self.parts.iter(), joined) {
+            Ok(key) => Ok(Some(key)),
+            Err((_, None)) => Ok(None),
+            Err((index, Some(why))) => Err(Fault(CODE_FAULT, format!("key[{index}]: {why}"))),
+        }
+    }
 }
 
 /// Reads a field as the "by" of other plugins does: the root is mandatory.
@@ -41,13 +63,14 @@ fn header(path: &str) -> Option<Vec<u8>> {
 }
 
 impl Key {
-    /// Reads "key": a part of the record, or an object that maps names to fields.
+    /// Reads "key": a part of the record, a list of expressions, or an object that maps names to fields.
     pub fn new(s: &mut Settings) -> Result<Self, String> {
         let setting = s.raw("key").unwrap_or(b"\"key\"");
         let key = match kind(setting) {
             Kind::String => Self::named(String::from_utf8_lossy(&text(setting)).into_owned()),
             Kind::Object => Self::object(setting),
-            _ => Err("must be a string or an object".into()),
+            Kind::Array => Self::list(setting),
+            _ => Err("must be a string, a list or an object".into()),
         };
         key.map_err(|why| s.error("key", why))
     }
@@ -81,6 +104,22 @@ impl Key {
         Ok(Key { source: Source::Object(prefixes), fields, name, buffer: Vec::new() })
     }
 
+    fn list(setting: &[u8]) -> Result<Self, String> {
+        let mut items = Vec::new();
+        let valid = elements(setting, |at| items.push(&setting[at])).is_ok();
+        if !valid || items.is_empty() || items.iter().any(|item| matches!(item[0], b'[' | b'{' | b'n')) {
+            return Err(r#"must list expressions, such as ["value.airport", "value.hour"]"#.into());
+        }
+        let texts = Vec::from_iter(items.iter().map(|item| String::from_utf8_lossy(&text(item)).into_owned()));
+        let mut scope = Scope::default();
+        let parse = |text: &String| scope.add(text).map_err(|why| format!("has a mistake in {text:?}: {why}"));
+        let parts = texts.iter().map(parse).collect::<Result<_, _>>()?;
+        scope.prepare();
+        let field = |path: &Path| Field { text: format!("value.{path}"), path: path.clone(), alternative: None };
+        let (fields, name) = (scope.fields().iter().map(field).collect(), texts.join(" and "));
+        Ok(Key { source: Source::List(List { scope, parts }.into()), fields, name, buffer: Vec::new() })
+    }
+
     pub fn fields(&self) -> &[Field] {
         &self.fields
     }
@@ -96,9 +135,10 @@ impl Key {
         self.fields.iter().find(|f| within(&f.path) || f.alternative.as_ref().is_some_and(within))
     }
 
-    /// The part of a record that the key is in.
-    pub fn part(&self) -> u32 {
-        match self.source {
+    /// The parts of a record that the key is made of.
+    pub fn parts(&self) -> u32 {
+        match &self.source {
+            Source::List(list) => list.parts.iter().fold(0, |all, part| all | part.reads.parts),
             Source::Key => wasmill::KEY,
             Source::Header(_) => wasmill::HEADERS,
             _ => wasmill::VALUE,
@@ -108,29 +148,41 @@ impl Key {
     /// The key of a record, or `None` if any part of it is missing or null. `places` has the place of each field in the
     /// value, and an empty range for a missing field.
     #[inline(always)]
-    pub fn of<'a>(&'a mut self, r: &Record<'a>, places: &[Range<usize>]) -> Option<&'a [u8]> {
+    pub fn of<'a>(&'a mut self, r: &'a Record<'a>, places: &[Range<usize>]) -> Result<Option<&'a [u8]>, Fault> {
+        match self.source {
+            Source::List(ref mut list) => list.key(r, &mut self.buffer),
+            _ => Ok(self.source.copy(r, places, &mut self.buffer)),
+        }
+    }
+}
+
+impl Source {
+    /// Returns a key that needs no expressions. It may be written to `buffer`.
+    #[inline(always)]
+    fn copy<'a>(&self, r: &Record<'a>, places: &[Range<usize>], buffer: &'a mut Vec<u8>) -> Option<&'a [u8]> {
         let field = |index: usize| Some(&r.value()?[places[index].clone()]).filter(|f| !matches!(f, [] | [b'n', ..]));
-        self.buffer.clear();
-        match &self.source {
+        buffer.clear();
+        match self {
+            Source::List(_) => return None,
             Source::Key => return r.key(),
             Source::Value => return r.value(),
             Source::Header(name) => return r.header(name)?,
             Source::Field => match field(0)? {
-                object @ [b'{', ..] => compact(object, &mut self.buffer),
+                object @ [b'{', ..] => compact(object, buffer),
                 scalar => match text(scalar) {
                     Cow::Borrowed(plain) => return Some(plain),
-                    Cow::Owned(unescaped) => self.buffer = unescaped,
+                    Cow::Owned(unescaped) => *buffer = unescaped,
                 },
             },
             Source::Object(prefixes) => {
                 for (index, prefix) in prefixes.iter().enumerate() {
-                    self.buffer.extend_from_slice(prefix);
-                    compact(field(index)?, &mut self.buffer);
+                    buffer.extend_from_slice(prefix);
+                    compact(field(index)?, buffer);
                 }
-                self.buffer.push(b'}');
+                buffer.push(b'}');
             }
         }
-        Some(&self.buffer)
+        Some(buffer)
     }
 }
 

@@ -84,14 +84,14 @@ impl Transform for Lookup {
     }
 
     fn fields(&self) -> u32 {
-        self.key.part() | if self.scanner.is_some() || self.keep_tombstones { wasmill::VALUE } else { 0 }
+        self.key.parts() | if self.scanner.is_some() || self.keep_tombstones { wasmill::VALUE } else { 0 }
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
         match r.value() {
             None if self.keep_tombstones => return out.keep(),
             // Whatever on_invalid says: without decode=true, every record would be dropped or pass unchecked.
-            Some(value) if is_framed(value) && (self.scanner.is_some() || self.key.part() == wasmill::VALUE) => {
+            Some(value) if is_framed(value) && (self.scanner.is_some() || self.key.parts() & wasmill::VALUE != 0) => {
                 return out.reject(CODE_NOT_JSON, &binary_reason("the value", value));
             }
             _ => (),
@@ -109,7 +109,7 @@ impl Lookup {
             scanner.scan(r.value())?;
         }
         let places = self.scanner.as_ref().map_or(&[][..], Scanner::key_places);
-        let found = match (self.key.of(r, places), &mut self.join, &self.scanner, r.value()) {
+        let found = match (self.key.of(r, places)?, &mut self.join, &self.scanner, r.value()) {
             (None, ..) => false,
             (Some(key), Some(join), Some(scanner), Some(value)) => {
                 if join.load(&self.table, key) {

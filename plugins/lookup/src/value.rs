@@ -111,7 +111,7 @@ impl Scanner {
 
 #[cold]
 #[inline(never)]
-fn not_json(why: Invalid) -> Fault {
+pub fn not_json(why: Invalid) -> Fault {
     Fault(CODE_NOT_JSON, format!("the value is {why}"))
 }
 

@@ -30,7 +30,7 @@ impl Transform for Sample {
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
-        let rank = match self.identity.non_null(r) {
+        let rank = match self.identity.compared(r) {
             Err(why) => return self.identity.refuse(why, self.on_invalid, out),
             Ok(Some(part)) => hash(&part),
             Ok(None) => self.rank_without_key(r),

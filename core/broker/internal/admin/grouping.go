@@ -181,7 +181,7 @@ func (svc *Derivations) group(ctx context.Context, c *metadata.PutDerivation) er
 	}
 	may, certain := g.split(ctx, old)
 	a.WasSplit = certain || may && !a.certain
-	agreed, err := svc.agreesOnFlow(ctx, a)
+	agreed, err := svc.agreesOnFlow(ctx, &a)
 	if err != nil {
 		return err
 	}
@@ -239,8 +239,15 @@ func (g groupings) misreadTotals(ctx context.Context, old *metadata.Derivation, 
 }
 
 // agreesOnFlow reports whether metadata.FlowVersion is agreed. It raises the version only for stages that need it, because
-// that rules out a downgrade. For aggregate, it goes on to metadata.WindowsVersion if it can.
-func (svc *Derivations) agreesOnFlow(ctx context.Context, a analysis) (bool, error) {
+// that rules out a downgrade. For stateful stages, it goes on to the newest version that they use if it can, and otherwise removes
+// that use from a.
+func (svc *Derivations) agreesOnFlow(ctx context.Context, a *analysis) (bool, error) {
+	if a.Stateful {
+		if agreed, err := svc.Changes.AgreeUnlessHeld(ctx, metadata.DefaultsVersion); agreed || err != nil {
+			return agreed, err
+		}
+		a.KeyValues = false
+	}
 	if shuffle.Has(a.stages, "aggregate") {
 		if agreed, err := svc.Changes.AgreeUnlessHeld(ctx, metadata.WindowsVersion); agreed || err != nil {
 			return agreed, err
@@ -288,7 +295,7 @@ func (svc *Derivations) alter(ctx context.Context, c metadata.AlterDerivation) (
 			if err != nil {
 				return metadata.Result{}, err
 			}
-			agreed, err := svc.agreesOnFlow(ctx, a)
+			agreed, err := svc.agreesOnFlow(ctx, &a)
 			if err != nil {
 				return metadata.Result{}, err
 			}

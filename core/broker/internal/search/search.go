@@ -16,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/plugins"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -69,12 +70,16 @@ func (c Compiler) Compile(ctx context.Context, condition string) (*Filter, error
 	}
 	members := builtin.Members(hash, config)
 	codecs := c.Schemas.Codecs(serde.Stage{Members: members})
+	var decodeKeys func(context.Context, string, []record.Record) ([]record.Record, error)
+	if builtin.ReadsKey(plugin, config) {
+		decodeKeys = c.Schemas.KeyDecoder(func(topic string) string { return topic + "-key" })
+	}
 	run, err := pipeline.Compile(metered(ctx), c.Engine, embedded{}, pipeline.Spec{
 		Name: "search", Place: abi.PlaceView,
 		NoLog: true, // an invalid condition concerns only its caller
 		Stages: []pipeline.StageSpec{{
 			Module: label, Hash: hash, Config: config, OnError: abi.OnErrorDrop,
-			NewCodec: func(ctx context.Context) pipeline.Codec { return lenientCodec{codecs(ctx, "")} },
+			NewCodec: func(ctx context.Context) pipeline.Codec { return lenientCodec{codecs(ctx, "")} }, DecodeKeys: decodeKeys,
 		}},
 	})
 	if refusal, ok := errors.AsType[*engine.GuestError](err); ok && ctx.Err() == nil {

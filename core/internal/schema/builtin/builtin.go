@@ -23,20 +23,23 @@ type build struct {
 	name string
 	// confined says that the module reads no more than Members returns. Builds before release 0.4.0 are not known to.
 	confined bool
+	// keyValues says that the module compares keys by value. Builds up to release 0.5.0 compare their spellings.
+	keyValues bool
 }
 
 // builds has the modules of this and earlier releases by their hashes.
 var builds = sync.OnceValue(func() map[string]build {
-	byHash, confined := map[string]build{}, false
+	byHash, confined, keyValues := map[string]build{}, false, false
 	for line := range strings.Lines(released) {
 		confined = confined || strings.HasPrefix(line, "# Shared parsing")
+		keyValues = keyValues || strings.HasPrefix(line, "# Keys match by value")
 		if fields := strings.Fields(line); len(fields) == 2 {
-			byHash[fields[0]] = build{fields[1], confined}
+			byHash[fields[0]] = build{fields[1], confined, keyValues}
 		}
 	}
 	for _, name := range plugins.Names() {
 		if module, err := plugins.Module(name); err == nil {
-			byHash[fmt.Sprintf("%x", sha256.Sum256(module))] = build{name, true}
+			byHash[fmt.Sprintf("%x", sha256.Sum256(module))] = build{name, true, true}
 		}
 	}
 	return byHash
@@ -66,6 +69,14 @@ func Fields(name string, config []byte) (all []Field) {
 	var settings map[string]any
 	if json.Unmarshal(config, &settings) != nil || name == "convert" && settings["to"] != "csv" {
 		return nil
+	}
+	if list, ok := settings["key"].([]any); ok && name == "lookup" {
+		for _, expression := range texts(list, false) {
+			for _, path := range operandPaths("compute", expression) {
+				all = append(all, Field{"key", path})
+			}
+		}
+		return all
 	}
 	for _, setting := range pathSettings[name] {
 		rooted := setting == "by" || setting == "rank_by" || name == "lookup" // it can also name the key, the whole value or a header
@@ -120,7 +131,13 @@ func namesRecordPart(text string) bool {
 func IgnoresValues(name string, config []byte) bool {
 	var settings map[string]any
 	return name == "lookup" && json.Unmarshal(config, &settings) == nil && len(Fields(name, config)) == 0 &&
-		settings["key"] != "value" && settings["into"] == nil && settings["fields"] == nil
+		len(OperandsOf(settings["key"]).Fields) == 0 && settings["into"] == nil && settings["fields"] == nil
+}
+
+// ExpectsRows reports whether a plugin is a lookup that keeps the records with a row. For a deny list, no row is the usual result.
+func ExpectsRows(name string, config []byte) bool {
+	var s settings
+	return name == "lookup" && json.Unmarshal(config, &s) == nil && (s["found"] == nil || s["found"] == "keep")
 }
 
 // texts returns a string, the strings of a list, or the keys or values of an object.

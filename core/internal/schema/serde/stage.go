@@ -53,6 +53,8 @@ type Stage struct {
 	KeyHash bool
 	// ComparesKeys is set if the module compares decoded keys, and any others as they are.
 	ComparesKeys bool
+	// KeySubject, if set, makes Session.KeyJSON decode those keys.
+	KeySubject func() string
 	// Tombstones is set if the module makes the key of a tombstone from the fields of its old key.
 	Tombstones *Tombstones
 	// Waits ends the run at a field that may have been renamed, instead of failing the record. A derivation needs that,
@@ -275,6 +277,10 @@ func (c *stageCodec) NeedsKeys() bool { return c.KeyHash || c.ComparesKeys }
 
 // DecodeKey converts the keys that begin with the id of a registered schema.
 func (c *stageCodec) DecodeKey(dst, key []byte) (_ []byte, decoded bool, err error) {
+	if c.KeySubject != nil {
+		text, err := c.KeyJSON(dst[len(dst):], key, c.KeySubject)
+		return append(dst, text...), text != nil, err
+	}
 	compiled, id, err := c.schemaOf(key, "")
 	switch {
 	case aborts(err):

@@ -14,6 +14,7 @@ type Stage struct {
 	Config    json.RawMessage
 	Stateful  bool
 	KeepsKeys bool // see metadata.Stage
+	KeyValues bool // see builtin.ComparesKeyValues
 	// RoutesRows is set if the stage routes to a compacted topic. Only Order needs it.
 	RoutesRows bool
 }
@@ -109,7 +110,7 @@ func Analyze(stages []Stage, rekeyed bool) (g metadata.Grouping, certain bool) {
 			certain = certain || by != metadata.GroupByKey || known
 			if !g.Stateful {
 				if g.Stateful, g.Stage, g.By = true, i, by; s.Plugin == "join" {
-					g.By = metadata.GroupByInputs
+					g.By, g.KeyValues = metadata.GroupByInputs, s.KeyValues
 				}
 			} else if regroups {
 				g.By = ""

@@ -9,8 +9,8 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
-// JoinGroup returns the group of a record that is joined by its decoded key. Keys and fields that plugins/join/src/input.rs
-// takes to be equal have equal groups.
+// JoinGroup returns the group of a record that is joined by the spelling of its decoded key; see metadata.Shuffle.KeyValues.
+// Keys and fields that plugins/join/src/input.rs then takes to be equal have equal groups.
 func JoinGroup(key []byte) []byte {
 	if len(key) > 1 && key[0] == '"' && key[len(key)-1] == '"' && json.Valid(key) {
 		key = unquote(key)

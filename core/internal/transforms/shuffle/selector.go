@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/schema/keyvalue"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -18,6 +19,8 @@ const maxDepth = 10_000
 // Selector finds the group of a record as plugins/json/src/identity.rs does. Stored state depends on its results. For a
 // record that the plugin rejects, any result will do.
 type Selector struct {
+	KeyValues bool // as in metadata.Shuffle
+
 	by       string
 	readings [][]string // of a field; the first that matches applies
 }
@@ -56,6 +59,18 @@ func (s *Selector) Partition(partitioner metadata.Partitioners, key, value []byt
 
 // Group returns the group of a record. It is empty if the field is missing or null, and may alias an argument.
 func (s *Selector) Group(key, value []byte) []byte {
+	group := s.spelled(key, value)
+	if !s.KeyValues {
+		return group
+	}
+	if keyvalue.MayBeJSON(group) {
+		group = new(keyvalue.Normalizer).Normalize(group, nil).Text
+	}
+	return plainValue(group) // as for a field, whose number 1.10 and string "1.10" share a partition
+}
+
+// spelled returns the group of a record without applying KeyValues.
+func (s *Selector) spelled(key, value []byte) []byte {
 	switch s.by {
 	case metadata.GroupByKey:
 		return key

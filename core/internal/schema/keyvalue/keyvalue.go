@@ -1,4 +1,6 @@
-package lookup
+// Package keyvalue defines the value of a record key, by which all its spellings match. plugins/json/src/key_value.rs must
+// agree; both pass plugins/testdata/keys.json. A key with a schema is first converted by serde.Session.KeyJSON.
+package keyvalue
 
 import (
 	"bytes"
@@ -7,15 +9,18 @@ import (
 	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
 )
 
-// normalKey is the form that all spellings of a key share.
-type normalKey struct {
-	text     []byte
-	member   []byte // the name, if the key is an object with one member
-	isNumber bool   // the key's JSON shows that text is a number
+// Key is the form that all spellings of a key share.
+type Key struct {
+	Text     []byte
+	Member   []byte // the name, if the key is an object with one member
+	IsNumber bool   // the key's JSON shows that Text is a number
 }
 
-// normalizer gives equal keys the same text. It is not safe for concurrent use.
-type normalizer struct {
+// Longer JSON, and JSON that is nested more deeply, matches by its bytes.
+const maxBytes, maxDepth = 64 << 10, 16
+
+// Normalizer gives equal keys the same text. It is not safe for concurrent use.
+type Normalizer struct {
 	doc     jsondoc.Doc
 	members []keyMember // a stack
 	text    []byte
@@ -27,49 +32,55 @@ type keyMember struct {
 	value jsondoc.Value
 }
 
-// size is roughly the memory that n retains.
-func (n *normalizer) size() int {
+// Size is roughly the memory that n retains.
+func (n *Normalizer) Size() int {
 	const memberBytes = 40
 	return jsondoc.NodeBytes*cap(n.doc.Nodes) + memberBytes*cap(n.members) + cap(n.text)
 }
 
-// normalize returns the normal form of a key, which is valid until the next call:
+// Release drops the references to the last key.
+func (n *Normalizer) Release() {
+	n.doc.Text = nil
+	clear(n.members[:cap(n.members)])
+}
+
+// Normalize returns the normal form of a key, which is valid until the next call:
 //
 //   - Kafka Connect's envelope stands for its payload, and an object with one string or number for that value.
 //   - A string is its content, and a number its plain decimal form.
 //   - Any other object or array is compact JSON with sorted members. names replaces the top-level names.
 //   - Text that is none of these stays as it is, except that a whole number loses a fraction of zeros. 1.10 and 1e5 may
 //     be a version and an id.
-func (n *normalizer) normalize(key []byte, names map[string]string) (k normalKey) {
-	const maxKeyBytes = 64 << 10 // bounds the memory of the index
-	for k.text = key; mayBeJSON(k.text) && len(k.text) <= maxKeyBytes && n.doc.Parse(k.text) == nil; {
+func (n *Normalizer) Normalize(key []byte, names map[string]string) (k Key) {
+	for k.Text = key; MayBeJSON(k.Text) && len(k.Text) <= maxBytes && n.doc.Parse(k.Text) == nil; {
 		v := payloadOf(n.doc.Root())
 		for only := range v.Children {
 			if v.Is('{') && v.Count() == 2 && (only.Is('"') || only.IsNumber()) {
 				v = only
-				k.member, _ = only.Key()
+				k.Member, _ = only.Key()
 			}
 			break
 		}
 		if content, ok := v.Text(); ok { // it is looked up without quotes, so it needs the same treatment again
-			k.text = content
+			k.Text = content
 			continue
 		}
-		text, ok := n.appendValue(n.text[:0], v, names)
+		text, ok := n.appendValue(n.text[:0], v, names, 0)
 		if !ok && names != nil { // two members may have got the same name
-			text, ok = n.appendValue(n.text[:0], v, nil)
+			text, ok = n.appendValue(n.text[:0], v, nil, 0)
 		}
 		if n.text = text; !ok {
-			return normalKey{text: key}
+			return Key{Text: key}
 		}
-		k.text, k.isNumber = text, v.IsNumber()
+		k.Text, k.IsNumber = text, v.IsNumber()
 		return k
 	}
-	k.text = withoutZeroFraction(k.text)
+	k.Text = OfText(k.Text)
 	return k
 }
 
-func mayBeJSON(text []byte) bool {
+// MayBeJSON reports whether a key begins like a JSON object, array or string.
+func MayBeJSON(text []byte) bool {
 	if len(text) > 0 && text[0] <= ' ' {
 		text = bytes.TrimLeft(text, " \t\r\n")
 	}
@@ -96,7 +107,7 @@ func payloadOf(v jsondoc.Value) jsondoc.Value {
 }
 
 // appendValue writes a string that spells a number as that number, because a top-level key cannot tell them apart either.
-func (n *normalizer) appendValue(dst []byte, v jsondoc.Value, names map[string]string) (_ []byte, ok bool) {
+func (n *Normalizer) appendValue(dst []byte, v jsondoc.Value, names map[string]string, depth int) (_ []byte, ok bool) {
 	switch {
 	case v.IsNumber():
 		return jsondoc.AppendNumber(dst, v.Raw())
@@ -109,6 +120,8 @@ func (n *normalizer) appendValue(dst []byte, v jsondoc.Value, names map[string]s
 		return jsondoc.AppendString(dst, content), ok
 	case !v.Is('{') && !v.Is('['):
 		return append(dst, v.Raw()...), true
+	case depth == maxDepth:
+		return dst, false
 	}
 	base := len(n.members)
 	defer func() { n.members = n.members[:base] }()
@@ -136,14 +149,15 @@ func (n *normalizer) appendValue(dst []byte, v jsondoc.Value, names map[string]s
 			}
 			dst = append(jsondoc.AppendString(dst, child.name), ':')
 		}
-		if dst, ok = n.appendValue(dst, child.value, nil); !ok {
+		if dst, ok = n.appendValue(dst, child.value, nil, depth+1); !ok {
 			return dst, false
 		}
 	}
 	return append(dst, raw[len(raw)-1]), true
 }
 
-func withoutZeroFraction(text []byte) []byte {
+// OfText returns the value of a key that is not JSON.
+func OfText(text []byte) []byte {
 	if len(text) < len("0.0") || text[len(text)-1] != '0' {
 		return text
 	}
