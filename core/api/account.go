@@ -31,6 +31,25 @@ type Account struct {
 	// The records that the plugin aggregate found late. Not a further outcome. It needs format version 16, and begins anew with the
 	// state of that stage.
 	Late int64 `json:"late,omitempty"`
+	// Present if a stage has read a table. The counts begin anew with each version.
+	Lookups *LookupCounts `json:"lookups,omitempty"`
+}
+
+// LookupCounts counts the lookups of stages in their tables. A record that is processed again can count twice.
+type LookupCounts struct {
+	Stages []StageLookups `json:"stages"`
+	// Present while a stage that expects rows has missed at least 10 and found none.
+	Problem string `json:"problem,omitempty"`
+}
+
+// StageLookups counts the lookups of one stage.
+type StageLookups struct {
+	Stage  int    `json:"stage"`  // The index of the stage.
+	Module string `json:"module"` // For example "lookup@1".
+	Found  int64  `json:"found"`
+	Missed int64  `json:"missed"` // For the plugin lookup, this includes the records that lack the key.
+	// The stage is the plugin lookup, and keeps the records that have a row.
+	ExpectsRows bool `json:"expects_rows,omitempty"`
 }
 
 // RecordOutcome counts the records with one outcome. The other fields describe the last such record; they are empty for

@@ -1,6 +1,7 @@
 package derive
 
 import (
+	"cmp"
 	"encoding/binary"
 	"sync"
 	"sync/atomic"
@@ -18,11 +19,16 @@ import (
 // accountMark begins a stored account, and its low bits are balance.keys and balance.parts. No plan begins with such a byte.
 const accountMark, keysMask, partsMask = 0x80, 0x70, 0x0f
 
+// lookupsMark begins the counts of lookups, which precede the account. Its low bits are no balance.parts.
+const lookupsMark = accountMark | partsMask
+
 // balance is the account of one source partition as of one offset.
 type balance struct {
 	tally account.Tally
 	// The derivation's Version and Resumed when it last discarded a record. A resume ends the problem.
 	version, resumed uint64
+	// lookupsVersion is the Version whose stages made the lookups of tally.
+	lookupsVersion uint64
 	// since is when that problem began, and record is the last one that it has affected. Neither is stored.
 	since  time.Time
 	record *account.Position
@@ -36,6 +42,14 @@ type balance struct {
 // resumes from 0.
 func (b *balance) open(d *metadata.Derivation) bool {
 	return b.resumed == uint64(d.Resumed) || b.version != d.Version && d.Resumed == 0
+}
+
+// expireLookups forgets the lookups of another version than d.
+func (b *balance) expireLookups(d *metadata.Derivation) {
+	if b.lookupsVersion != d.Version {
+		b.lookupsVersion = d.Version
+		b.tally.ForgetLookups()
+	}
 }
 
 // book keeps the account of one source partition, across the tasks that derive from it on this broker.
@@ -63,6 +77,7 @@ func (b *book) add(t account.Tally, d *metadata.Derivation, lost loss) {
 			c.version, c.resumed = d.Version, uint64(d.Resumed)
 		}
 	}
+	b.current.expireLookups(d)
 	b.current.tally.Add(t)
 }
 
@@ -112,7 +127,11 @@ func (b *book) prefix(image *metadata.Image) string {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	stored := binary.AppendUvarint([]byte{accountMark | b.current.keys | b.current.parts.Byte()}, b.current.version)
+	var stored []byte
+	if b.current.tally.HasLookups() && image.AgreedVersion() >= metadata.DefaultsVersion {
+		stored = b.current.tally.AppendLookups(binary.AppendUvarint([]byte{lookupsMark}, b.current.lookupsVersion))
+	}
+	stored = binary.AppendUvarint(append(stored, accountMark|b.current.keys|b.current.parts.Byte()), b.current.version)
 	return string(b.current.tally.Append(binary.AppendUvarint(stored, b.current.resumed)))
 }
 
@@ -141,6 +160,7 @@ func (b *book) restore(stored string) (plan string, err error) {
 func (b *book) part(d *metadata.Derivation, now time.Time) account.Part {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.current.expireLookups(d)
 	part := b.current.tally.Part(b.current.open(d), now).Since(b.current.since)
 	part.Record, part.Account.Join, part.Account.Late = b.current.record, b.join.Load(), b.late.Load()
 	return part
@@ -150,6 +170,9 @@ func (b *book) part(d *metadata.Derivation, now time.Time) account.Part {
 func splitAccount(stored string) (_ *balance, plan string, err error) {
 	if stored == "" || stored[0]&^(keysMask|partsMask) != accountMark {
 		return nil, stored, nil
+	}
+	if stored[0] == lookupsMark {
+		return splitLookups([]byte(stored[1:]))
 	}
 	found := balance{keys: stored[0] & keysMask}
 	if found.parts, err = account.DecodePartial(stored[0] & partsMask); err != nil {
@@ -167,6 +190,25 @@ func splitAccount(stored string) (_ *balance, plan string, err error) {
 		return nil, "", err
 	}
 	return &found, string(rest), nil
+}
+
+// splitLookups is splitAccount for what follows lookupsMark.
+func splitLookups(stored []byte) (_ *balance, plan string, err error) {
+	version, size := binary.Uvarint(stored)
+	if size <= 0 {
+		return nil, "", account.ErrFormat
+	}
+	lookups, rest, err := account.DecodeLookups(stored[size:])
+	if err != nil {
+		return nil, "", err
+	}
+	found, plan, err := splitAccount(string(rest))
+	if found == nil {
+		return nil, "", cmp.Or(err, account.ErrFormat)
+	}
+	found.lookupsVersion = version
+	found.tally.Add(lookups)
+	return found, plan, nil
 }
 
 // Accounts returns the accounts of the source partitions of a derivation that this broker leads, by partition. A

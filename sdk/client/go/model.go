@@ -38,6 +38,8 @@ type (
 	DerivationSpec     = api.DerivationSpec
 	DerivationInput    = api.DerivationInput
 	JoinCounts         = api.JoinCounts
+	LookupCounts       = api.LookupCounts
+	StageLookups       = api.StageLookups
 	RecordSkip         = api.RecordSkip
 	RecordPosition     = api.RecordPosition
 	DerivationChange   = api.DerivationChange

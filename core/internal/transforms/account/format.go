@@ -31,30 +31,39 @@ func (t Tally) Append(b []byte) []byte {
 
 // Decode reads what Append wrote, and returns the bytes after it.
 func Decode(b []byte) (t Tally, rest []byte, err error) {
-	number := func() int64 {
-		n, size := binary.Uvarint(b)
-		if size <= 0 || n > math.MaxInt64 {
-			err = ErrFormat
-			return 0
-		}
-		b = b[size:]
-		return int64(n)
-	}
-	text := func() (s string) {
-		if n := number(); n > int64(min(len(b), maxTextBytes)) {
-			err = ErrFormat
-		} else {
-			s, b = string(b[:n]), b[n:]
-		}
-		return s
-	}
+	d := decoder{rest: b}
 	for counter := range t.counts {
-		t.counts[counter] = number()
+		t.counts[counter] = d.number()
 	}
 	for counter := firstExplained; counter < counters; counter++ {
-		if at := number(); at != 0 {
-			t.explain(counter, event{at: time.UnixMilli(at), stage: text(), reason: text()})
+		if at := d.number(); at != 0 {
+			t.explain(counter, event{at: time.UnixMilli(at), stage: d.text(), reason: d.text()})
 		}
 	}
-	return t, b, err
+	return t, d.rest, d.err
+}
+
+// decoder reads the fields of a stored form, and keeps the first error.
+type decoder struct {
+	rest []byte
+	err  error
+}
+
+func (d *decoder) number() int64 {
+	n, size := binary.Uvarint(d.rest)
+	if size <= 0 || n > math.MaxInt64 {
+		d.err = ErrFormat
+		return 0
+	}
+	d.rest = d.rest[size:]
+	return int64(n)
+}
+
+func (d *decoder) text() (s string) {
+	if n := d.number(); n > int64(min(len(d.rest), maxTextBytes)) {
+		d.err = ErrFormat
+	} else {
+		s, d.rest = string(d.rest[:n]), d.rest[n:]
+	}
+	return s
 }

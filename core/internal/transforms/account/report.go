@@ -107,8 +107,12 @@ func Sum(parts []Part) *api.Account {
 			sum.Join = cmp.Or(sum.Join, new(api.JoinCounts))
 			sum.Join.Matched, sum.Join.Unmatched, sum.Join.Late = sum.Join.Matched+j.Matched, sum.Join.Unmatched+j.Unmatched, sum.Join.Late+j.Late
 		}
+		sum.Lookups = withLookups(sum.Lookups, stagesOf(part.Account.Lookups))
 		sum.Records, sum.Late = sum.Records+part.Account.Records, sum.Late+part.Account.Late
 		sum.Partial, problem = sum.Partial || part.Account.Partial, problem || part.Problem
+	}
+	if sum.Lookups != nil {
+		sum.Lookups.Problem = lookupProblem(sum.Lookups.Stages)
 	}
 	if d := sum.Discarded; problem {
 		if sum.Problem = fmt.Sprintf("%d records were discarded", d.Records); d.Records == 1 {

@@ -26,6 +26,8 @@ const maxTextBytes = 256
 type Tally struct {
 	counts [counters]int64
 	events *events // replaced, never changed; nil until there is one
+
+	lookups *api.LookupCounts // likewise
 }
 
 // events are the last events of the counters from firstExplained on.
@@ -38,6 +40,9 @@ type event struct {
 
 // AddResult counts the input records [from, to) of a run.
 func (t *Tally) AddResult(r *pipeline.Result, from, to int) {
+	if from < to {
+		t.addLookups(r)
+	}
 	if r.Brief() {
 		kept := 0
 		for _, s := range r.Kept {
@@ -97,9 +102,9 @@ func (t *Tally) AddMissed(from, to int64) {
 	}
 }
 
-// Refused returns the tally of a batch that was refused as a whole: only the records that caused the refusal count.
+// Refused returns the tally of a batch that was refused as a whole: only the records that caused the refusal count, and the lookups.
 func (t Tally) Refused() Tally {
-	var refused Tally
+	refused := Tally{lookups: t.lookups} // a missing row may be the cause
 	for _, counter := range []pipeline.Outcome{pipeline.OutcomeRejected, pipeline.OutcomeFailed} {
 		if refused.counts[counter] = t.counts[counter]; t.counts[counter] > 0 {
 			refused.explain(counter, t.event(counter))
@@ -113,6 +118,7 @@ func (t *Tally) Add(other Tally) {
 	for counter, n := range other.counts {
 		t.counts[counter] += n
 	}
+	t.lookups = withLookups(t.lookups, stagesOf(other.lookups))
 	for counter := firstExplained; other.events != nil && counter < counters; counter++ {
 		if e := other.event(counter); !e.at.IsZero() && !e.at.Before(t.event(counter).at) {
 			t.explain(counter, e)
@@ -140,7 +146,7 @@ func (t *Tally) explain(counter pipeline.Outcome, e event) {
 
 // Account returns the tally in the form of the API, without a problem.
 func (t Tally) Account() api.Account {
-	var a api.Account
+	a := api.Account{Lookups: t.lookups}
 	for n, o := range Outcomes(&a) {
 		counter := pipeline.Outcome(n)
 		e := t.event(counter)

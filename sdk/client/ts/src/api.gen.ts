@@ -319,6 +319,8 @@ export interface Account {
   join?: JoinCounts;
   /** The records that the plugin aggregate found late. Not a further outcome. It needs format version 16, and begins anew with the state of that stage. */
   late?: number;
+  /** Present if a stage has read a table. The counts begin anew with each version. */
+  lookups?: LookupCounts;
 }
 
 /** Activity is the response to GET /v1/activity. It is one broker's traffic in the last hour, or since its start. */
@@ -1573,6 +1575,13 @@ export interface LinkedTopic {
   saved_in?: string;
 }
 
+/** LookupCounts counts the lookups of stages in their tables. A record that is processed again can count twice. */
+export interface LookupCounts {
+  stages: StageLookups[];
+  /** Present while a stage that expects rows has missed at least 10 and found none. */
+  problem?: string;
+}
+
 /** MaintenanceStatus describes what a broker in maintenance mode still leads, and what depends on it. */
 export interface MaintenanceStatus {
   /** The broker leads only partitions that have no other replica. */
@@ -2390,6 +2399,19 @@ export interface StageLimits {
   fuel_per_record?: number;
   /** The combined fuel limit for the records of a batch on which the module does not finish. Once it is spent, each record gets a hundredth of fuel_per_record, except in derivations. Default: four times fuel_per_record, and at least 4,000,000,000. */
   fuel_per_batch?: number;
+}
+
+/** StageLookups counts the lookups of one stage. */
+export interface StageLookups {
+  /** The index of the stage. */
+  stage: number;
+  /** For example "lookup@1". */
+  module: string;
+  found: number;
+  /** For the plugin lookup, this includes the records that lack the key. */
+  missed: number;
+  /** The stage is the plugin lookup, and keeps the records that have a row. */
+  expects_rows?: boolean;
 }
 
 /** StageStats are a stage's statistics since this broker loaded this pipeline version. For a derivation, they cover all brokers that run it. The metrics wasmill_module_records_total and wasmill_module_fuel_total give totals per module version. */

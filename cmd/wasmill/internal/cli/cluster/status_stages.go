@@ -101,6 +101,10 @@ func (h *Health) examineStages(what, name, loadError string, failures []client.S
 }
 
 func (h *Health) examineAccount(what, name string, a *client.Account) {
+	if a != nil && a.Lookups != nil && a.Lookups.Problem != "" {
+		const remedy = `fill its table, or correct the stage's "key"; "wasmill consume TABLE --format '%k\n'" prints the keys of the rows`
+		h.Problems = append(h.Problems, problem{What: what, Name: name, Error: a.Lookups.Problem, Remedy: remedy})
+	}
 	if a == nil || a.Problem == "" {
 		return
 	}

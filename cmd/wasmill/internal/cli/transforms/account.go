@@ -68,6 +68,11 @@ func accountTable(w io.Writer, a *client.Account) error {
 	if a.Late > 0 {
 		fmt.Fprintf(w, "Aggregate: %s late\n", display.Count(a.Late))
 	}
+	if a.Lookups != nil {
+		for _, s := range a.Lookups.Stages {
+			fmt.Fprintf(w, "Lookups of stage %d (%s): %s found, %s missed\n", s.Stage, s.Module, display.Count(s.Found), display.Count(s.Missed))
+		}
+	}
 	if a.Discarded.Records == 0 {
 		return nil
 	}
