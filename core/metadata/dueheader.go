@@ -6,7 +6,8 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 )
 
-// NoteDueHeader sets Topic.HoldsDelayedJobs. It precedes the change that gives a queue of the topic a due header.
+// NoteDueHeader sets Topic.HoldsDelayedJobs. It precedes the change that gives a queue of the topic a due header, and the
+// first read of a queue that has followed its topic's name to a new topic.
 type NoteDueHeader struct {
 	Topic TopicID `json:"topic"`
 }

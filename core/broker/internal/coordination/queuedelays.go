@@ -82,6 +82,19 @@ func (svc *Queues) prepareDueHeader(ctx context.Context, r *dispatch.Request) er
 	return err
 }
 
+// noteFollowed sets Topic.HoldsDelayedJobs for a topic that a queue has followed after it was set. A failure must not stop the
+// queue, so the next read retries.
+func (t queueTopics) noteFollowed(ctx context.Context, q *queue.Queue, topic *metadata.Topic) {
+	if q.DueHeader == "" || topic.HoldsDelayedJobs {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, request.LookupWait)
+	defer cancel()
+	if _, err := t.Changes.Propose(ctx, metadata.NoteDueHeader{Topic: topic.ID}); err != nil {
+		t.Logger.Debug("cannot note that a topic has delayed jobs", "topic", topic.Name, "error", err)
+	}
+}
+
 // protectUnreadJobs refuses to change or remove the due header of a queue with unread records, which may be delayed jobs.
 // The coordinator protects the jobs that it has read.
 func (svc *Queues) protectUnreadJobs(ctx context.Context, r *dispatch.Request) error {
@@ -165,7 +178,7 @@ func delayProblem(t *metadata.Topic, v *dispatch.View) string {
 func (svc *Queues) ProtectDelayedJobs(ctx context.Context, c metadata.Command) error {
 	for _, t := range shortenedTopics(svc.Meta.Image(), c) {
 		name, conflict, err := svc.endangeredQueue(ctx, t)
-		if err != nil {
+		if err != nil && t.HoldsDelayedJobs { // a lower retention must be able to free the full disk of any other topic
 			return errcode.New(errcode.CoordinatorNotAvailable, "topic %q may have delayed jobs that the new settings would delete, "+
 				"and its queues cannot be checked now; retry later, or purge the topic to free space: %s", t.Name, errcode.From(err).Detail)
 		}
@@ -181,6 +194,11 @@ func (svc *Queues) ProtectDelayedJobs(ctx context.Context, c metadata.Command) e
 
 // endangeredQueue returns a queue whose jobs the settings of t could delete before they are due, and why.
 func (svc *Queues) endangeredQueue(ctx context.Context, t *metadata.Topic) (name, conflict string, _ error) {
+	if !t.HoldsDelayedJobs { // a queue may be about to follow it
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, request.LookupWait)
+		defer cancel()
+	}
 	// The offsets are read first, so that a queue whose workers keep up has passed them.
 	stored, rangeErr := svc.storedRange(ctx, t.Name)
 	views, err := svc.Views(ctx)
@@ -189,8 +207,11 @@ func (svc *Queues) endangeredQueue(ctx context.Context, t *metadata.Topic) (name
 	}
 	for i := range views {
 		v := &views[i]
-		if v.DueHeader == "" || v.TopicID != uint64(t.ID) {
+		if source := sourceIn(svc.Meta.Image(), v.Topic); v.DueHeader == "" || source == nil || source.ID != t.ID {
 			continue
+		}
+		if v.TopicID != uint64(t.ID) { // it will read the restored or recreated topic from its start
+			v = &dispatch.View{Name: v.Name}
 		}
 		if v.Delays.Waiting > 0 {
 			if conflict := retentionConflict(t, v); conflict != "" {
@@ -204,7 +225,7 @@ func (svc *Queues) endangeredQueue(ctx context.Context, t *metadata.Topic) (name
 	return "", "", nil
 }
 
-// shortenedTopics returns the topics with delayed jobs, in their new settings, whose records a command lets expire sooner.
+// shortenedTopics returns the topics, in their new settings, whose records a command lets expire sooner.
 // It does not use metadata.Apply, which can refuse a command on a stale image that the metadata leader then accepts.
 func shortenedTopics(image *metadata.Image, c metadata.Command) (topics []*metadata.Topic) {
 	switch c := c.(type) {
@@ -214,10 +235,10 @@ func shortenedTopics(image *metadata.Image, c metadata.Command) (topics []*metad
 		}
 	case metadata.AlterTopic:
 		before := image.Topic(c.Name)
-		if before == nil || !before.HoldsDelayedJobs || c.Linked != 0 || len(c.Config) == 0 {
+		if before == nil || c.Linked != 0 || len(c.Config) == 0 {
 			return nil
 		}
-		after := &metadata.Topic{ID: before.ID, Name: before.Name, Config: map[string]string{}}
+		after := &metadata.Topic{ID: before.ID, Name: before.Name, HoldsDelayedJobs: before.HoldsDelayedJobs, Config: map[string]string{}}
 		maps.Copy(after.Config, before.Config)
 		for key, value := range c.Config {
 			if value == nil {

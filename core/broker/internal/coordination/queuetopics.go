@@ -65,6 +65,7 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 	if topic == nil {
 		return nil, nil
 	}
+	t.noteFollowed(ctx, q, topic.Meta)
 	req := fetch.FetchRequest{Partitions: fetchOfRanges(topic.Name, ranges, maxBytes)}
 	resp, err := t.Reader.Fetch(ctx, fetch.WithEpochs(req, t.Positions.EpochsEnabled(ctx)))
 	if err != nil {

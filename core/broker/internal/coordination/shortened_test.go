@@ -8,7 +8,7 @@ import (
 )
 
 // A lower retention frees a full disk, so it must not depend on the coordinators of queues that never read the topic.
-func TestOnlyTopicsWithDelayedJobsAskTheCoordinators(t *testing.T) {
+func TestOnlyTopicsWithDelayedJobsNeedTheCoordinators(t *testing.T) {
 	image := metadata.NewImage()
 	apply := func(c metadata.Command) {
 		t.Helper()
@@ -20,11 +20,11 @@ func TestOnlyTopicsWithDelayedJobsAskTheCoordinators(t *testing.T) {
 	apply(metadata.AgreeVersion{Version: metadata.MaintenanceVersion})
 	apply(metadata.CreateTopic{Name: "jobs", Partitions: 1, Replication: 1})
 	shorten := metadata.AlterTopic{Name: "jobs", Config: map[string]*string{"retention.ms": new("1000")}}
-	if got := shortenedTopics(image, shorten); got != nil {
-		t.Errorf("a topic without a due header is checked: %v", got)
+	if got := shortenedTopics(image, shorten); len(got) != 1 || got[0].HoldsDelayedJobs {
+		t.Errorf("the checked topics are %v, want jobs without delayed jobs", got)
 	}
 	apply(metadata.NoteDueHeader{Topic: image.Topic("jobs").ID})
-	if got := shortenedTopics(image, metadata.SwitchFlow{Commands: []metadata.Command{shorten}}); len(got) != 1 {
-		t.Errorf("the checked topics are %v, want jobs", got)
+	if got := shortenedTopics(image, metadata.SwitchFlow{Commands: []metadata.Command{shorten}}); len(got) != 1 || !got[0].HoldsDelayedJobs {
+		t.Errorf("the checked topics are %v, want jobs with delayed jobs", got)
 	}
 }
