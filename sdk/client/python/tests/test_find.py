@@ -1,5 +1,8 @@
 """Searches and rows by key, against a real broker."""
 
+import json
+from urllib.request import Request, urlopen
+
 import pytest
 from conftest import Broker
 
@@ -39,3 +42,18 @@ def test_a_row_is_read_by_key(broker: Broker) -> None:
         assert client.row("users", "gone") is None
         with pytest.raises(wasmill.WasmillError, match="UNKNOWN_TOPIC_OR_PARTITION"):
             client.row("nothing", "a")
+
+
+def test_a_search_reports_an_open_transaction(broker: Broker) -> None:
+    def post(path: str, body: object) -> dict[str, str]:
+        request = Request(broker.url + path, json.dumps(body).encode(), {"Content-Type": "application/json"})
+        with urlopen(request) as response:
+            return dict(json.load(response))
+
+    with wasmill.Client(broker.url) as client:
+        client.create_topic("orders")
+        transaction = post("/v1/transactions/import/init", {})["transaction"]
+        post(f"/v1/topics/orders/records?transaction={transaction}", {"records": [{"value": {"n": 1}}]})
+        client.produce("orders", [{"n": 2}])
+        found = client.consume("orders", where="value.n == 2")
+        assert (list(found), found.open_transaction) == ([], True)

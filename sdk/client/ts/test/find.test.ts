@@ -37,3 +37,18 @@ test("a row is read by key", async (t) => {
   assert.equal(await client.row("users", "gone"), null);
   await assert.rejects(client.row("nothing", "a"), { code: "UNKNOWN_TOPIC_OR_PARTITION" });
 });
+
+test("a search reports an open transaction", async (t) => {
+  const { address } = await Broker.start(t);
+  const client = new Client(address);
+  const post = async (path: string, body: object) => {
+    const request = { method: "POST", body: JSON.stringify(body), headers: { "Content-Type": "application/json" } };
+    return (await (await fetch(`http://${address}${path}`, request)).json()) as { transaction: string };
+  };
+  await client.createTopic("orders");
+  const { transaction } = await post("/v1/transactions/import/init", {});
+  await post(`/v1/topics/orders/records?transaction=${transaction}`, { records: [{ value: { n: 1 } }] });
+  await client.produce("orders", [{ n: 2 }]);
+  const found = client.consume("orders", { where: "value.n == 2" });
+  assert.deepEqual([await found.poll(), found.openTransaction], [[], true]);
+});
