@@ -98,6 +98,8 @@ type Broker struct {
 	OverdueErasures []OverdueErasure `json:"overdue_erasures,omitempty"`
 	// The readers that hold back compaction or have lost records, in the partitions that the broker leads.
 	LaggingReaders []LaggingReader `json:"lagging_readers,omitempty"`
+	// The compacted topics that hold records from before an addition of partitions, in a partition that the broker leads.
+	SplitTopics []string `json:"split_topics,omitempty"`
 	// Local size of the broker's replicas. Records that are only in the tier store do not count.
 	SizeBytes int64 `json:"size_bytes,omitempty"`
 	// The broker is in maintenance mode: it leads only where no other broker can.

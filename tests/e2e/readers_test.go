@@ -169,6 +169,7 @@ func TestCompactedTopicsKeepEachKeyInOnePartition(t *testing.T) {
 	refused("topic alter changes --config cleanup.policy=compact", "cannot compact")
 	must(c.DeleteRecords(deadline(t), "changes", 0, "1"))(t)
 	run("topic alter changes --config cleanup.policy=compact")
+	awaitProblems(t, b)
 }
 
 func TestAViewKeepsItsTopic(t *testing.T) {

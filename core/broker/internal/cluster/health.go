@@ -26,7 +26,7 @@ func (svc *Service) addHealth(info *api.Broker) {
 	info.Fenced, info.CatchingUp = held.Check() != nil, max(int(svc.catchUp.behind.Load()), svc.awaitingLog())
 	info.MetadataVersion, info.MetadataLagMS = svc.Meta.Image().Version(), held.Age().Milliseconds()
 	info.Copied, info.OverdueErasures = svc.Original() != nil, svc.Deadlines.Overdue()
-	info.LaggingReaders = svc.Readers.Lagging()
+	info.LaggingReaders, info.SplitTopics = svc.Readers.Lagging(), svc.splitTopics()
 	if err := svc.TierProblem(); err != nil {
 		info.TierError = err.Error()
 	}
@@ -43,6 +43,24 @@ func (svc *Service) addHealth(info *api.Broker) {
 	if certificates := svc.Member.Options.Certificates; certificates != nil {
 		info.Certificates = certificates()
 	}
+}
+
+// splitTopics returns api.Broker.SplitTopics. Only earlier releases have added such partitions. A linked topic follows its source.
+func (svc *Service) splitTopics() (names []string) {
+	for t := range svc.Catalog.States {
+		if len(t.Meta.Growth) == 0 || !t.Meta.Compacted() || t.Meta.Link != nil || catalog.KeptIn(t.Name) != "" {
+			continue
+		}
+		last := t.Meta.Growth[len(t.Meta.Growth)-1]
+		for number, p := range t.Replicas {
+			if b := p.Bounds(); p.Leads() && b.LogStart < min(b.HighWatermark, last.Boundary(number)) {
+				names = append(names, t.Name)
+				break
+			}
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // unreachableCause describes the failure of a request for the status of another broker.

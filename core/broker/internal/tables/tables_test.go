@@ -218,6 +218,9 @@ func TestAddedPartitionsPurgeAndRestart(t *testing.T) {
 	// Only links and earlier releases add partitions to a table that holds rows.
 	_, err := s.Parts.Changes.Serve(t.Context(), metadata.AlterTopic{Name: "rows", Partitions: 2, Ends: []int64{4}}, "rows")
 	s.must(err)
+	if split := brokertest.BrokersOf(t, s.Broker, func([]api.Broker) bool { return true })[0].SplitTopics; len(split) != 1 || split[0] != "rows" {
+		t.Errorf("the split topics are %q", split)
+	}
 	s.putAt("rows", 1, 5, "late", "backdated")
 	s.putAt("rows", 1, 20, "moved", "2", "deleted", tombstone)
 	s.await("1", "2", missing, "backdated")

@@ -486,6 +486,8 @@ export interface Broker {
   overdue_erasures?: OverdueErasure[];
   /** The readers that hold back compaction or have lost records, in the partitions that the broker leads. */
   lagging_readers?: LaggingReader[];
+  /** The compacted topics that hold records from before an addition of partitions, in a partition that the broker leads. */
+  split_topics?: string[];
   /** Local size of the broker's replicas. Records that are only in the tier store do not count. */
   size_bytes?: number;
   /** The broker is in maintenance mode: it leads only where no other broker can. */

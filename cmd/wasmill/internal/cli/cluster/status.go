@@ -108,6 +108,7 @@ func examine(ctx context.Context, c *client.Client, skipTransforms bool) (*Healt
 	h := &Health{Server: c.Server(), Version: cluster.Version, Problems: []problem{}, FormatVersion: cluster.FormatVersion, cluster: cluster}
 	h.examineBrokers(cluster)
 	h.examineErasures(cluster.Brokers)
+	h.examineSplitTopics(cluster.Brokers)
 	if err := c.Ready(ctx); err != nil {
 		h.add("broker", h.Server, err.Error())
 	}

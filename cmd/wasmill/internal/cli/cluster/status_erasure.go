@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/wasmill/wasmill/core/api"
@@ -49,5 +50,21 @@ func (h *Health) examineErasures(brokers []api.Broker) {
 			p.What, p.Name, p.Error = "derivation", key.Derivation, "in its topic "+key.Topic+", "+p.Error
 		}
 		h.Problems = append(h.Problems, p)
+	}
+}
+
+// examineSplitTopics adds the compacted topics whose added partitions would now be refused.
+func (h *Health) examineSplitTopics(brokers []api.Broker) {
+	var names []string
+	for _, b := range brokers {
+		names = append(names, b.SplitTopics...)
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		h.Problems = append(h.Problems, problem{
+			What: "topic", Name: name,
+			Error:  "it is compacted and holds records from before an addition of partitions, which later records and tombstones can miss",
+			Remedy: "Write its rows again and purge the older records, or derive a compacted topic with another partition count.",
+		})
 	}
 }
