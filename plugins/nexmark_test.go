@@ -37,7 +37,7 @@ var nexmark = []struct{ name, plugin, config, want string }{
 		`{"price":1816000.908,"bidTimeType":"nightTime","c_counts":4}`,
 	},
 	{
-		"q16", "compute", `{"key":["value.channel","formatTime(value.dateTime, '%Y-%m-%d')"],"timestamp":"value.dateTime","value":{` +
+		"q16", "compute", `{"key":["value.channel","formatTime(value.dateTime, '%Y-%m-%d')"],"timestamp":"value.dateTime","max_ahead":"36500d","value":{` +
 			`"rank1":"if(value.price < 10000, value.bidder)","rank2":"if(value.price >= 10000 and value.price < 1000000, value.bidder)",` +
 			`"rank3":"if(value.price >= 1000000, value.bidder)"}}`,
 		`{"rank1":null,"rank2":null,"rank3":1001}`,

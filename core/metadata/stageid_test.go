@@ -141,7 +141,7 @@ func TestIdleTimeout(t *testing.T) {
 		}
 		image = next
 	}
-	for _, ms := range []int64{-2, maxIdleTimeoutMS + 1} {
+	for _, ms := range []int64{IdleTimeoutAuto - 1, maxIdleTimeoutMS + 1} {
 		if _, _, err := Apply(image, Entry{noon, put("d", ms)}); !errcode.Is(err, errcode.InvalidRequest) {
 			t.Errorf("%d ms: %v", ms, err)
 		}
