@@ -265,9 +265,7 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 		return 0, strayError{*found}
 	}
 	s.outputs.SetCodec(x.Codec())
-	if s.appendTime = batch.IsLogAppendTime(); s.state != nil {
-		s.state.Lane = s.sourceLane()
-	}
+	s.noteOrigin(batch)
 	ctx = transform.WithInput(ctx, s.input())
 	in := transform.Input{Topic: sourceOf(s.meta, s.input()), Partition: s.number, Place: abi.PlaceDerivation, Leave: s.leave}
 	if s.through.Partitioning().Rekeys && s.Loader.Image().AgreedVersion() >= metadata.FlowVersion {

@@ -1,5 +1,7 @@
 package derive
 
+import "github.com/wasmill/wasmill/core/record"
+
 // inputLanes is more than a topic has partitions.
 const inputLanes = 1 << 24
 
@@ -9,4 +11,12 @@ func (s *stretch) sourceLane() int32 {
 		return s.number
 	}
 	return int32(s.envelopes[0].Input)*inputLanes + s.envelopes[0].Partition
+}
+
+// noteOrigin notes who has set the timestamps of a batch, and the source partition that orders its ties.
+func (s *stretch) noteOrigin(batch record.Batch) {
+	s.appendTime = batch.IsLogAppendTime()
+	if s.state != nil {
+		s.state.Lane = s.sourceLane()
+	}
 }

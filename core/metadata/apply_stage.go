@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -174,10 +173,10 @@ func (c SetPipeline) apply(next *Image, at time.Time) (Result, error) {
 	}
 	stages, candidate, err := next.ResolvePipeline(c.Topic, c.Stages, c.Candidate)
 	if err == nil {
-		err = cmp.Or(next.createDeadLetterTopics(c.NewTopics, at), next.requireDeadLetterTopics(stages))
+		err = c.NewTopics.provide(next, stages, at)
 	}
 	if err == nil && candidate != nil {
-		err = next.requireDeadLetterTopics(candidate.Stages)
+		err = c.NewTopics.provide(next, candidate.Stages, at)
 	}
 	if err != nil {
 		return Result{}, err

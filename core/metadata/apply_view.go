@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -73,6 +72,16 @@ func viewVersion(v *View) uint64 {
 	return v.Version
 }
 
+// continueFrom copies what a new version keeps of the previous one.
+func (d *Derivation) continueFrom(old *Derivation, agreed int) {
+	d.ID, d.SourcePartitions, d.Paused = old.ID, old.SourcePartitions, old.Paused && old.Halted == ""
+	d.FirstID, d.Skips, d.OrderedLate = old.FirstID, old.Skips, old.OrderedLate
+	d.Routed, d.RoutesNoted, d.Inputs = old.Routed, old.RoutesNoted, old.Inputs
+	if agreed >= FlowVersion { // a resume acknowledges discarded records, and a new version must not
+		d.Resumed = old.Resumed
+	}
+}
+
 func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 	if err := CheckName(errcode.InvalidRequest, "derivation", c.Name); err != nil {
 		return Result{}, err
@@ -97,7 +106,7 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 	}
 	stages, err := next.ResolveStages(abi.PlaceDerivation, c.Topic, c.Stages)
 	if err == nil {
-		err = cmp.Or(next.createDeadLetterTopics(c.NewTopics, at), next.requireDeadLetterTopics(stages))
+		err = c.NewTopics.provide(next, stages, at)
 	}
 	if err != nil {
 		return Result{}, err
@@ -117,15 +126,10 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 		if SameStages(current, stages) && old.IdleTimeoutMS == d.IdleTimeoutMS {
 			return Result{Derivation: old}, nil
 		}
-		d.ID, d.SourcePartitions, d.Paused = old.ID, old.SourcePartitions, old.Paused && old.Halted == ""
 		if d.Retired, err = c.retire(old); err != nil {
 			return Result{}, err
 		}
-		d.FirstID, d.Skips, d.OrderedLate = old.FirstID, old.Skips, old.OrderedLate
-		d.Routed, d.RoutesNoted, d.Inputs = old.Routed, old.RoutesNoted, old.Inputs
-		if next.AgreedVersion() >= FlowVersion { // a resume acknowledges discarded records, and a new version must not
-			d.Resumed = old.Resumed
-		}
+		d.continueFrom(old, next.AgreedVersion())
 	} else {
 		d.ID, d.RoutesNoted = next.nextDerived, next.AgreedVersion() >= FlowVersion
 		next.nextDerived++

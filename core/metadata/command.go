@@ -56,8 +56,8 @@ type SetPipeline struct {
 	AllWrites *bool `json:"all_writes,omitempty"`
 	// Standby permits a linked topic. The pipeline gets its first record after the promotion.
 	Standby bool `json:"standby,omitempty"`
-	// NewTopics are dead-letter topics of the stages, which the command creates unless they exist.
-	NewTopics []CreateTopic `json:"new_topics,omitempty"`
+
+	NewTopics NewTopics `json:"new_topics,omitempty"`
 }
 
 // DeletePipeline removes a topic's write pipeline.
@@ -113,8 +113,8 @@ type PutDerivation struct {
 	Grouping *Grouping `json:"grouping,omitempty"`
 	// Inputs are as in Derivation.
 	Inputs []Input `json:"inputs,omitempty"`
-	// NewTopics are as in SetPipeline.
-	NewTopics []CreateTopic `json:"new_topics,omitempty"`
+
+	NewTopics NewTopics `json:"new_topics,omitempty"`
 }
 
 // AlterDerivation pauses a derivation, resumes it, or lets it begin anew.

@@ -51,26 +51,24 @@ func DeadLetterTopicFor(name string, source *Topic) CreateTopic {
 	return c
 }
 
-// createDeadLetterTopics creates those of a command's new topics that do not exist by now.
-func (i *Image) createDeadLetterTopics(topics []CreateTopic, at time.Time) error {
+// NewTopics are dead-letter topics of a command's stages, which the command creates unless they exist.
+type NewTopics []CreateTopic
+
+// provide creates the topics, and refuses stages whose dead-letter topic is still missing.
+func (topics NewTopics) provide(next *Image, stages []Stage, at time.Time) error {
 	for _, c := range topics {
-		if i.topics.Get(c.Name) != nil {
+		if next.topics.Get(c.Name) != nil {
 			continue
 		}
-		if _, err := c.apply(i, at); err != nil {
+		if _, err := c.apply(next, at); err != nil {
 			return err
 		}
 	}
-	return nil
-}
-
-// requireDeadLetterTopics refuses stages whose dead-letter topic does not exist.
-func (i *Image) requireDeadLetterTopics(stages []Stage) error {
 	for n, s := range stages {
 		if s.DeadLetterTopic == "" {
 			continue
 		}
-		if _, err := i.mustTopic(s.DeadLetterTopic); err != nil {
+		if _, err := next.mustTopic(s.DeadLetterTopic); err != nil {
 			return inStage(n, err)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -17,17 +16,25 @@ const stopAge = 24 * time.Hour
 
 const extrasMessage = "a view returns only the first of the records that a stage makes from one; split in a derivation"
 
+// ViewStop is a record at which a view has stopped a read.
+type ViewStop struct {
+	Partition     int32
+	Offset        int64
+	At            time.Time
+	Stage, Reason string
+}
+
 // ViewStops applies on_error=pause in a view. It is safe for concurrent use.
 type ViewStops struct {
 	skips []metadata.ViewSkip
-	last  atomic.Pointer[api.ViewStop]
+	last  atomic.Pointer[ViewStop]
 }
 
 // Stops returns those of a view's pipeline.
 func (p *Pipeline) Stops() *ViewStops { return &p.stops }
 
 // Last returns the record at which the view has most recently stopped a read on this broker, or nil.
-func (s *ViewStops) Last(now time.Time) *api.ViewStop {
+func (s *ViewStops) Last(now time.Time) *ViewStop {
 	if stop := s.last.Load(); stop != nil && now.Sub(stop.At) < stopAge {
 		return new(*stop)
 	}
@@ -52,7 +59,7 @@ func (s *ViewStops) waiver(in *pipeline.Input) func(int) (string, bool) {
 func (s *ViewStops) note(in *pipeline.Input, result *pipeline.Result) {
 	offset := func(source int) int64 { return in.BaseOffset + int64(in.Records[source].OffsetDelta) }
 	if f := firstPause(result, 0); f != nil {
-		s.last.Store(&api.ViewStop{
+		s.last.Store(&ViewStop{
 			Partition: in.Partition, Offset: offset(f.Source), At: time.Now().UTC().Truncate(time.Millisecond),
 			Stage: account.StageName(f), Reason: account.Clip(f.Message),
 		})

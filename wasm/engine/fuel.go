@@ -165,6 +165,16 @@ func linkMeter(ctx context.Context, rt wazero.Runtime) error {
 	return err
 }
 
+// Limits bound one stage. Zero values mean the engine's defaults.
+type Limits struct {
+	MemoryBytes int64      // linear memory of one instance
+	Answer      abi.Limits // what one call may give back
+	// FuelPerRecord is what a call may use: one record, or many that need no more together. It grows with a record beyond
+	// abi.FuelRecordBytes. FuelPerBatch is what the calls for a batch may use that do not come to an end; those that come
+	// later get a hundredth. A unit is about one instruction.
+	FuelPerRecord, FuelPerBatch int64
+}
+
 // next is what a call may use when those before it, for the same batch, have spent so much without coming to an end.
 func (l Limits) next(spent int64) OutOfFuelError {
 	if spent < l.FuelPerBatch {

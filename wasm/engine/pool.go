@@ -12,16 +12,6 @@ import (
 	"github.com/wasmill/wasmill/wasm/redpanda"
 )
 
-// Limits bound one stage. Zero values mean the engine's defaults.
-type Limits struct {
-	MemoryBytes int64      // linear memory of one instance
-	Answer      abi.Limits // what one call may give back
-	// FuelPerRecord is what a call may use: one record, or many that need no more together. It grows with a record beyond
-	// abi.FuelRecordBytes. FuelPerBatch is what the calls for a batch may use that do not come to an end; those that come
-	// later get a hundredth. A unit is about one instruction.
-	FuelPerRecord, FuelPerBatch int64
-}
-
 // PoolOptions say what a pool is for. Pools of the same module with equal options are one, unless they are Private.
 type PoolOptions struct {
 	Label  string // for errors, logs and metrics: "redact@2"

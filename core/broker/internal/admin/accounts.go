@@ -56,7 +56,7 @@ func (a *Accounts) local(q accountQuery) accountReport {
 	r.Stops = map[string]*api.ViewStop{}
 	for name, version := range q.Views {
 		if v := a.Catalog.Table().Views.Get(name); v != nil && v.Read.Version() == version {
-			r.Views[name], r.Stops[name] = partOf(v.Read), v.Read.Stops().Last(time.Now())
+			r.Views[name], r.Stops[name] = partOf(v.Read), (*api.ViewStop)(v.Read.Stops().Last(time.Now()))
 		}
 	}
 	for _, id := range q.Derivations {

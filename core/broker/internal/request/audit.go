@@ -95,6 +95,18 @@ func DescribeChange(c metadata.Command, r metadata.Result) (message string, what
 		return "failback begun", []any{"link_id", c.Link.ID, "topic_id", c.Topic}
 	case metadata.AdvanceFailback:
 		return "failback step completed", []any{"link_id", c.Link, "topic_id", c.Topic, "step", string(c.From)}
+	}
+	if r.Connector != nil {
+		return describeConnectorChange(c, r.Connector)
+	}
+	if message, what = describeBrokerChange(c); message != "" {
+		return message, what
+	}
+	return describeAccessChange(c, r)
+}
+
+func describeBrokerChange(c metadata.Command) (message string, what []any) {
+	switch c := c.(type) {
 	case metadata.DrainBroker:
 		return "broker changed", []any{"broker", c.ID, "draining", c.Draining}
 	case metadata.DrainAndShrink:
@@ -104,10 +116,7 @@ func DescribeChange(c metadata.Command, r metadata.Result) (message string, what
 	case metadata.RemoveBroker:
 		return "broker removed", []any{"broker", c.ID}
 	}
-	if r.Connector != nil {
-		return describeConnectorChange(c, r.Connector)
-	}
-	return describeAccessChange(c, r)
+	return "", nil
 }
 
 // describeConnectorChange includes the definition, which says where records go and contains no credentials.
