@@ -63,6 +63,9 @@ func checkFeatures(t *testing.T, c *client.Client, version int) {
 	if version >= 20 {
 		checkDelayedJobs(t, c)
 	}
+	if version >= 21 {
+		checkDefaults(t, c)
+	}
 }
 
 func succeed(t *testing.T, err error) {
