@@ -21,7 +21,8 @@ const (
 // StageLimits bound one stage. Zero means the broker's default.
 type StageLimits struct {
 	MemoryBytes int64 `json:"memory_bytes,omitempty"` // Linear memory of one instance.
-	// The fuel limit per record, in units of about an instruction; 1,000,000,000 when absent.
+	// The fuel limit per record, in units of about an instruction; 1,000,000,000 when absent. A record above 32 KiB
+	// gets proportionally more.
 	FuelPerRecord int64 `json:"fuel_per_record,omitempty"`
 	// The combined fuel limit for the records of a batch on which the module does not finish. Once it is spent, each
 	// record gets a hundredth of fuel_per_record, except in derivations. Default: four times fuel_per_record, and at
