@@ -2397,7 +2397,7 @@ export interface StageFailures {
 export interface StageLimits {
   /** Linear memory of one instance. */
   memory_bytes?: number;
-  /** The fuel limit per record, in units of about an instruction; 1,000,000,000 when absent. */
+  /** The fuel limit per record, in units of about an instruction; 1,000,000,000 when absent. A record above 32 KiB gets proportionally more. */
   fuel_per_record?: number;
   /** The combined fuel limit for the records of a batch on which the module does not finish. Once it is spent, each record gets a hundredth of fuel_per_record, except in derivations. Default: four times fuel_per_record, and at least 4,000,000,000. */
   fuel_per_batch?: number;
