@@ -2,6 +2,7 @@ package setups
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -22,6 +23,9 @@ type flow struct {
 	rounds    []flowRound
 
 	aggregations []*aggregation
+
+	// defaults means that the manifests name no setting that has a safe default, and that some events are irregular.
+	defaults bool
 }
 
 // stream is a topic that gets records from outside the flow.
@@ -60,6 +64,7 @@ func (s step) uses(module string) bool {
 type role struct {
 	place          *place
 	source, output *topic
+	second         *topic // the other input of a stream join
 	draw           func(version int) []action
 	fills          bool // it lies between the rows and the table
 	optional       bool
@@ -69,6 +74,7 @@ type role struct {
 type flowRound struct {
 	flowChange
 	first, second traffic
+	closes        bool // all windows of earlier rounds are closed at its end
 }
 
 type traffic struct {
@@ -91,21 +97,37 @@ type flowGenerator struct {
 	tombstones bool     // the rows can have them
 	events     []*topic // the topics that a step may read
 	timed      []*topic // outputs of derivations whose watermark follows the streams
-	members    map[window]int
 }
 
 const (
 	roundsPerFlow = 4
-	// grace exceeds the event time of a round, so that a partition that is idle by chance makes no record late.
-	grace = 2 * time.Hour
+	defaultGrace  = 10 * time.Second
+	namedGrace    = 2 * time.Hour
 	// leap is a gap in event time that closes all earlier windows.
-	leap = 2 * grace
+	leap = 2 * namedGrace
 )
 
+// grace exceeds the event time of a round, so that a partition that is idle by chance makes no record late.
+func (f *flow) grace() time.Duration {
+	if f.defaults {
+		return defaultGrace
+	}
+	return namedGrace
+}
+
+// windowSettings returns the config of an aggregate by user.
+func (f *flow) windowSettings(settings string) string {
+	if !f.defaults {
+		settings += fmt.Sprintf(`,"grace":"%dms"`, namedGrace.Milliseconds())
+	}
+	return `{"by":"value.user",` + settings + "}"
+}
+
+// generateFlow gives three of five consecutive seeds the default settings.
 func generateFlow(seed uint64) *setup {
-	s := &setup{seed: seed, name: fmt.Sprint("f", seed), kinds: map[string]bool{}, source: &topic{}, flow: &flow{}}
+	s := &setup{seed: seed, name: fmt.Sprint("f", seed), kinds: map[string]bool{}, source: &topic{}, flow: &flow{defaults: (seed+1)%5 >= 2}}
 	base := &generator{Rand: rand.New(rand.NewPCG(seed, 1)), setup: s, partitions: map[*topic]int32{}, clock: firstEventTime}
-	g := &flowGenerator{generator: base, flow: s.flow, members: map[window]int{}}
+	g := &flowGenerator{generator: base, flow: s.flow}
 	s.secret = cardNumber(base)
 	g.addRows()
 	g.addEvents()
@@ -126,7 +148,28 @@ func generateFlow(seed uint64) *setup {
 	g.addTotals()
 	g.addPairs()
 	g.addAggregations()
+	if g.defaults {
+		g.addIrregularEvents()
+	}
+	g.assignBits()
 	return s
+}
+
+// eventBatches returns the batches of a phase that do not hold rows.
+func (f *flow) eventBatches(t traffic) []flowBatch {
+	return those(t.batches, func(b flowBatch) bool { return b.stream != f.rows })
+}
+
+func (g *flowGenerator) assignBits() {
+	members := map[window]int{}
+	for _, r := range g.flow.rounds {
+		for _, b := range slices.Concat(g.eventBatches(r.first), g.eventBatches(r.second)) {
+			for i, e := range b.items {
+				b.items[i].Bit = 1 << members[e.window()]
+				members[e.window()]++
+			}
+		}
+	}
 }
 
 func (g *flowGenerator) chance(oneIn int) bool { return g.IntN(oneIn) == 0 }
@@ -266,7 +309,11 @@ func (g *flowGenerator) side(timed bool) func() []action {
 	if !g.chance(3) {
 		return func() []action { return nil }
 	}
-	_, divert := pick(g.generator, diversions)
+	fitting := maps.Clone(diversions)
+	if g.defaults {
+		delete(fitting, "dead letters")
+	}
+	_, divert := pick(g.generator, fitting)
 	to := g.topic()
 	if g.events = append(g.events, to); timed {
 		g.timed = append(g.timed, to)
@@ -285,7 +332,7 @@ func (g *flowGenerator) addWindows() {
 	keepsState(source)
 	g.windows, g.kinds["windows by a field"] = g.topic(), true
 	g.add(&role{place: inDerivation, source: source, output: g.windows}, func(action) []action {
-		return append(g.filters(), windowAction())
+		return append(g.filters(), g.windowAction())
 	})
 }
 
@@ -343,21 +390,43 @@ func (g *flowGenerator) addRound() {
 		return c != nil
 	})
 	r.text = strings.TrimSpace(name + " " + r.text)
-	g.clock += leap.Milliseconds()
+	g.leap()
 	r.first = g.traffic(2, 0)
 	if r.leaps {
-		g.clock += leap.Milliseconds()
+		g.leap()
 	}
 	r.second = g.traffic(4, 0)
 	g.flow.rounds = append(g.flow.rounds, r)
 }
 
-// addClosingRound sends events that pass all filters, late enough to close all earlier windows.
-func (g *flowGenerator) addClosingRound() {
+// leap ends shortly before a window does, so that even a short round has events in two windows.
+func (g *flowGenerator) leap() {
 	g.clock += leap.Milliseconds()
-	g.flow.rounds = append(g.flow.rounds, flowRound{first: g.traffic(1, maxN), flowChange: flowChange{
-		text: "close the windows", play: func(r *flowRun, first, _ traffic) { r.send(first) },
-	}})
+	g.clock += windowMS - g.clock%windowMS - defaultGrace.Milliseconds()/10
+}
+
+// addClosingRound sends events that pass all filters, late enough to close all earlier windows. Without an idle timeout, each
+// partition needs one.
+func (g *flowGenerator) addClosingRound() {
+	g.leap()
+	t := g.traffic(1, maxN)
+	if g.defaults {
+		for _, s := range g.streams {
+			b := flowBatch{stream: s}
+			for range g.partitions[s.topic] {
+				e := g.item(s, maxN+1)
+				e.scattered = true
+				b.items = append(b.items, e)
+			}
+			t.batches = append(t.batches, b)
+		}
+	}
+	g.addFinalRound("close the windows", t)
+}
+
+func (g *flowGenerator) addFinalRound(text string, t traffic) {
+	send := func(r *flowRun, first, _ traffic) { r.send(first) }
+	g.flow.rounds = append(g.flow.rounds, flowRound{first: t, closes: true, flowChange: flowChange{text: text, play: send}})
 }
 
 // traffic draws a number of batches for each stream. Events follow the rows that they must see at once.
@@ -377,7 +446,7 @@ func (g *flowGenerator) traffic(batches int, leastN int64) (t traffic) {
 
 func (g *flowGenerator) item(s *stream, n int64) item {
 	g.generator.events++
-	g.clock += g.Int64N(60_000)
+	g.clock += 1 + g.Int64N(60_000)/int64(namedGrace/g.grace())
 	e := item{
 		ID: g.generator.events, Shop: fmt.Sprint("shop", g.IntN(shops)), User: fmt.Sprint("user", g.IntN(3)), N: n, Card: g.secret,
 		Key: fmt.Sprint("key", g.IntN(keys)), time: g.clock, Marks: map[string]string{},
@@ -387,9 +456,6 @@ func (g *flowGenerator) item(s *stream, n int64) item {
 	}
 	if s == g.rows {
 		e.Key, e.deleted = e.Shop, g.tombstones && g.chance(6)
-	} else {
-		e.Bit = 1 << g.members[e.window()]
-		g.members[e.window()]++
 	}
 	return e
 }

@@ -27,6 +27,25 @@ const (
 	exitInvalid = 2
 )
 
+// entry returns a step as its manifest declares it.
+func (f *flow) entry(s step) object {
+	entry := object{"topic": s.source.name, "stages": s.actions}
+	if s.place != inPipeline {
+		entry["name"] = s.name
+	}
+	if s.place == inDerivation {
+		entry["output"], entry["start_from"] = s.output.name, s.start
+	}
+	if f.hasWindows(s) && !f.defaults {
+		entry["idle_timeout_ms"] = idleTimeoutMS
+	}
+	if s.second != nil {
+		delete(entry, "topic")
+		entry["inputs"] = []object{{"topic": s.source.name}, {"topic": s.second.name}}
+	}
+	return entry
+}
+
 // writeManifest returns the path of a manifest that has the current partition counts.
 func (r *flowRun) writeManifest(version int) string {
 	m, sections := r.manifests[version], map[string][]object{}
@@ -47,21 +66,7 @@ func (r *flowRun) writeManifest(version int) string {
 		declare("links", object{"name": r.linkName(), "from": object{"brokers": r.cluster.other.kafka}, "topics": linked, "groups": []string{"!*"}})
 	}
 	for _, s := range those(m.steps, func(s step) bool { return !s.absent }) {
-		entry := object{"topic": s.source.name, "stages": s.actions}
-		if s.place != inPipeline {
-			entry["name"] = s.name
-		}
-		if s.place == inDerivation {
-			entry["output"], entry["start_from"] = s.output.name, s.start
-		}
-		if r.hasWindows(s) {
-			entry["idle_timeout_ms"] = idleTimeoutMS
-		}
-		if r.pairs != nil && s.output == r.pairs.output {
-			delete(entry, "topic")
-			entry["inputs"] = r.pairs.inputs()
-		}
-		declare(s.place.name+"s", entry)
+		declare(s.place.name+"s", r.entry(s))
 	}
 	for _, o := range r.outlets {
 		if kind := outletKinds[o.kind]; kind.declare != nil {
@@ -81,6 +86,7 @@ func (r *flowRun) writeManifest(version int) string {
 func (r *flowRun) apply(version int, switching func()) {
 	r.until(fmt.Sprint("apply manifest ", version), func() error {
 		if result := r.attemptApply(version, func(func()) { switching() }); result.Code != 0 {
+			r.skipEverywhere() // a step that has stopped cannot be drained
 			return errors.New(result.Stderr)
 		}
 		return nil

@@ -88,9 +88,11 @@ func planPauseLink(g *flowGenerator) *flowChange {
 	if len(g.linked()) == 0 {
 		return nil
 	}
-	// The windows are tempted to close if another stream goes on. A join of a table behind the link would stop that stream too.
-	tempted := len(g.streams) > 1 && (g.streams[0].entry == byLink) != (g.streams[1].entry == byLink) && g.rows.entry != byLink &&
-		g.windows != nil && g.latest().feeds(g.streams[0].topic, g.windows) && g.latest().feeds(g.streams[1].topic, g.windows)
+	// The short idle timeout tempts the windows to close if another stream continues. A join of a table behind the link would
+	// stop that stream too.
+	tempted := !g.defaults && len(g.streams) > 1 && (g.streams[0].entry == byLink) != (g.streams[1].entry == byLink) &&
+		g.rows.entry != byLink && g.windows != nil &&
+		g.latest().feeds(g.streams[0].topic, g.windows) && g.latest().feeds(g.streams[1].topic, g.windows)
 	if tempted {
 		g.kinds["windows of a paused link and another stream"] = true
 	}

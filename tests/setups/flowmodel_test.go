@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
@@ -25,6 +26,26 @@ type item struct {
 	time      int64
 	deleted   bool // a tombstone
 	scattered bool // its producer ignores the key when it chooses the partition
+}
+
+// The values of item.N that stand for malformed events.
+const (
+	textForNumber = -1 // n is a string
+	notJSON       = -2
+)
+
+var (
+	malform = strings.NewReplacer(`"n":-1,`, `"n":"many",`, `"n":-2,`, `"n":oops,`)
+	repair  = strings.NewReplacer(`"n":"many",`, `"n":-1,`, `"n":oops,`, `"n":-2,`)
+)
+
+func (e item) malformed() bool { return e.N == textForNumber || e.N == notJSON }
+
+func (e item) value() []byte { return []byte(malform.Replace(asJSON(e))) }
+
+func parseItem(value string) (e item, err error) {
+	err = json.Unmarshal([]byte(repair.Replace(value)), &e)
+	return e, err
 }
 
 func (e item) window() window { return window{Key: e.User, Start: e.time - e.time%windowMS} }
@@ -50,6 +71,11 @@ type action struct {
 
 func newAction(module, config string, apply func(*passage) (*topic, bool)) action {
 	return action{Module: module, Config: json.RawMessage(config), apply: apply}
+}
+
+// fails reports whether the stage cannot process an event. Only conditions read n, and only a plain count reads no value.
+func (a action) fails(e item) bool {
+	return e.N == notJSON && string(a.Config) != "{}" || e.N == textForNumber && (a.Module == "filter" || a.Module == "route")
 }
 
 func unchanged(*passage) (*topic, bool) { return nil, true }
@@ -91,9 +117,8 @@ func uniqueAction() action {
 	return a
 }
 
-func windowAction() action {
-	config := fmt.Sprintf(`{"by":"value.user","size":"%dms","grace":"%dms","fields":["bit"]}`, windowMS, grace.Milliseconds())
-	a := newAction("aggregate", config, unchanged)
+func (f *flow) windowAction() action {
+	a := newAction("aggregate", f.windowSettings(fmt.Sprintf(`"size":"%dms","fields":["bit"]`, windowMS)), unchanged)
 	a.ID = "windows"
 	return a
 }
@@ -122,45 +147,80 @@ func divert(s span, to *topic, copied bool) func(*passage) (*topic, bool) {
 	}
 }
 
-// journey is an event in each topic and view that it reaches.
-type journey map[*topic]passage
+// journey is what a manifest does with an event.
+type journey struct {
+	at       map[*topic]passage // each topic and view that it reaches
+	stops    []step             // the views and derivations that cannot process it
+	rejected bool               // by the write pipeline
+}
 
 // follow takes an event through all steps of one manifest.
 func (m manifest) follow(e *sentEvent) journey {
-	j := journey{e.stream.topic: {item: e.item, key: e.Key}}
+	j := journey{at: map[*topic]passage{e.stream.topic: {item: e.item, key: e.Key}}}
 	for _, s := range m.steps {
-		p, kept := j[s.source]
-		if !kept || s.absent {
-			continue
-		}
-		if s.place == inPipeline {
-			delete(j, s.source)
-		}
-		for i := 0; kept && i < len(s.actions); i++ {
-			var to *topic
-			if to, kept = s.actions[i].apply(&p); to != nil {
-				j[to] = p
+		for _, source := range []*topic{s.source, s.second} {
+			if p, reached := j.at[source]; reached && !s.absent {
+				j.pass(s, p)
 			}
-		}
-		if kept {
-			j[s.output] = p
 		}
 	}
 	return j
 }
 
-// sentEvent is an event that its origin has acknowledged.
+func (j *journey) pass(s step, p passage) {
+	if s.place == inPipeline {
+		delete(j.at, s.source)
+	}
+	for _, a := range s.actions {
+		if a.fails(p.item) {
+			if s.place == inPipeline {
+				j.rejected = true
+			} else {
+				j.stops = append(j.stops, s)
+			}
+			return
+		}
+		to, kept := a.apply(&p)
+		if to != nil {
+			j.at[to] = p
+		}
+		if !kept {
+			return
+		}
+	}
+	j.at[s.output] = p
+}
+
+// sentEvent is an event that its origin has acknowledged or rejected.
 type sentEvent struct {
 	item
 	stream         *stream
 	oldest, newest int // the manifests that it may pass
 	row            int // the index of the last row of its shop that was acknowledged before it was sent
+	receipt        receipt
+	behind         bool // an earlier event is newer by more than the grace period, so this one may be late
 }
 
 // ledger is all that the model of a flow knows besides the manifests: the acknowledged inputs, in order.
 type ledger struct {
 	events []*sentEvent
 	rows   map[string][]int // the ids of each shop's rows; 0 for none
+	newest int64            // the greatest timestamp of an event that is not in the future
+}
+
+func (l *ledger) add(e *sentEvent, grace time.Duration) {
+	l.events, e.behind = append(l.events, e), l.newest-e.time > grace.Milliseconds()
+	if e.time <= lastEventTime {
+		l.newest = max(l.newest, e.time)
+	}
+}
+
+// event returns nil if no event has the id.
+func (l *ledger) event(id int) *sentEvent {
+	if i := slices.IndexFunc(l.events, func(e *sentEvent) bool { return e.ID == id }); i >= 0 {
+		return l.events[i]
+	}
+	return nil
 }
 
 // arrival is a record that has left the flow.
@@ -180,6 +240,8 @@ type observed struct {
 type outcomes struct {
 	at      map[*outlet]map[int]observed // by event id
 	windows map[window]int64             // the sums, by key and start; nil until all are closed
+	late    map[int]bool                 // the events in the dead-letter topic of the windows
+	skips   []skip
 }
 
 type reportFunc = func(check, format string, args ...any)
@@ -188,8 +250,9 @@ type reportFunc = func(check, format string, args ...any)
 func (l *ledger) observe(o *outlet, arrivals []arrival, report reportFunc) map[int]observed {
 	all := map[int]observed{}
 	for position, a := range arrivals {
-		got := observed{passage: passage{key: a.key}, partition: a.partition, position: position}
-		if json.Unmarshal([]byte(a.value), &got.item) != nil || !slices.ContainsFunc(l.events, func(e *sentEvent) bool { return e.ID == got.ID }) {
+		e, err := parseItem(a.value)
+		got := observed{passage: passage{item: e, key: a.key}, partition: a.partition, position: position}
+		if err != nil || l.event(e.ID) == nil {
 			report(checkRecords, "no acknowledged event explains %+v", a)
 		} else if _, repeated := all[got.ID]; !repeated {
 			all[got.ID] = got
@@ -212,14 +275,26 @@ func (f *flow) differences(e *sentEvent, j journey, out outcomes) (found []strin
 		return p.key + " " + asJSON(p.item)
 	}
 	for _, o := range f.outlets {
-		want, expected := j[o.source]
+		want, expected := j.at[o.source]
 		got, arrived := out.at[o][e.ID]
 		if g, w := describe(got.passage, arrived, want.joined), describe(want, expected, false); g != w {
 			found = append(found, fmt.Sprintf("%s has %s, want %s", o.source.name, g, w))
 		}
 	}
-	if _, expected := j[f.windows]; out.windows != nil && e.N <= maxN && expected != (out.windows[e.window()]&e.Bit != 0) {
-		found = append(found, fmt.Sprintf("window %+v has the sum %d; want bit %d: %t", e.window(), out.windows[e.window()], e.Bit, expected))
+	if told := e.receipt != accepted; told != j.rejected && e.receipt != repeated {
+		found = append(found, fmt.Sprintf("its producer got a rejection: %t", told))
+	}
+	for _, s := range j.stops {
+		if !slices.ContainsFunc(out.skips, func(k skip) bool { return k.step == s.name && k.event == e.ID }) {
+			found = append(found, s.name+" has not stopped at it")
+		}
+	}
+	if out.windows != nil {
+		_, reached := j.at[f.windows]
+		counted, late := out.windows[e.window()]&e.Bit != 0, out.late[e.ID]
+		if late && !reached || counted != (reached && !late && e.N <= maxN) { // the other windows must stay open
+			found = append(found, fmt.Sprintf("window %+v counts it: %t; it is late: %t; it reaches the stage: %t", e.window(), counted, late, reached))
+		}
 	}
 	return found
 }
@@ -234,7 +309,7 @@ func (f *flow) explain(e *sentEvent, out outcomes) (_ journey, mismatch string) 
 		}
 		mismatch += fmt.Sprintf("\n\tmanifest %d:\n\t\t%s", version, strings.Join(found, "\n\t\t"))
 	}
-	return nil, mismatch
+	return journey{}, mismatch
 }
 
 // compare checks that each event has passed one manifest as a whole, with a current row and in the order of its key.
@@ -251,7 +326,7 @@ func (f *flow) compare(l *ledger, out outcomes, report reportFunc) {
 			if !arrived {
 				continue
 			}
-			if allowed := l.rows[e.Shop][e.row:]; j[o.source].joined && !slices.Contains(allowed, got.Row) {
+			if allowed := l.rows[e.Shop][e.row:]; j.at[o.source].joined && !slices.Contains(allowed, got.Row) {
 				report(checkJoins, "event %d of %s has row %d in %s, want one of %v", e.ID, e.Shop, got.Row, o.source.name, allowed)
 			}
 			if e.scattered { // it has no order with the other events of its key

@@ -52,7 +52,7 @@ var aggregateModes = table[aggregateMode]{
 }
 
 // addAggregations adds a step for each of three modes to all manifests of some flows with windows. They share the source
-// of the windows, for which the flow keeps the events on time. It draws last, so it changes no other part of a seed's flow.
+// of the windows, for which the flow keeps the events on time. It draws after the rounds, so it changes none of them.
 func (g *flowGenerator) addAggregations() {
 	if g.windows == nil || g.seed%4 == 2 {
 		return
@@ -65,7 +65,7 @@ func (g *flowGenerator) addAggregations() {
 	for _, n := range g.Perm(len(aggregateModes))[:3] {
 		a := &aggregation{aggregateModes.names()[n], outlets[0], g.topic()}
 		g.aggregations, g.kinds[a.mode] = append(g.aggregations, a), true
-		config := fmt.Sprintf(`{"by":"value.user","grace":"%dms",%s}`, grace.Milliseconds(), aggregateModes[a.mode].settings)
+		config := g.windowSettings(aggregateModes[a.mode].settings)
 		s := step{
 			role: &role{place: inDerivation, source: source, output: a.output}, name: fmt.Sprint(g.name, "-mode", n), start: "earliest",
 			actions: []action{newAction("aggregate", config, unchanged)},
@@ -83,14 +83,14 @@ func (f *flow) hasWindows(s step) bool {
 
 // checkAggregation follows the closing round. It waits until each result of the model is in the output once, and no other.
 func (r *flowRun) checkAggregation(a *aggregation, out outcomes) {
-	users := map[string][]item{}
+	users, late := map[string][]item{}, r.readLate(a.output)
 	for _, e := range r.ledger.events {
-		if _, arrived := out.at[a.of][e.ID]; arrived && e.N <= maxN {
+		if _, arrived := out.at[a.of][e.ID]; arrived && e.N <= maxN && !late[e.ID] {
 			users[e.User] = append(users[e.User], e.item)
 		}
 	}
 	for _, events := range users {
-		slices.SortFunc(events, func(a, b item) int { return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.Shop, b.Shop)) })
+		slices.SortFunc(events, func(a, b item) int { return cmp.Compare(a.time, b.time) })
 	}
 	want := aggregateModes[a.mode].model(users)
 	r.until("wait for the results of "+a.mode, func() error {

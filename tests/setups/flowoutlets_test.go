@@ -31,12 +31,12 @@ type outletKind struct {
 	repeats, unordered bool
 }
 
-const kafkaSink = "Kafka sink"
+const httpSink, kafkaSink = "HTTP sink", "Kafka sink"
 
 var outletKinds = table[outletKind]{
 	"HTTP consumer":  consumerOutlet("HTTP consumer"),
 	"Kafka consumer": consumerOutlet("Kafka consumer"),
-	"HTTP sink": {
+	httpSink: {
 		prepare: func(r *flowRun, o *outlet) { o.endpoint = r.startEndpoint(o.source) },
 		declare: func(_ *flowRun, o *outlet, m manifest) (string, object) {
 			return "sinks", object{"batch_size": m.batchSize, "http": object{"url": o.endpoint.URL, "format": "text"}}
@@ -111,6 +111,9 @@ func (r *flowRun) awaitSink(o *outlet) {
 	r.until("wait for the sink of "+o.source.name, func() error {
 		found, err := client.Sinks{Client: r.client}.Connectors().Describe(r.ctx, o.source.name)
 		if err != nil {
+			return err
+		}
+		if err := r.resumeBehindView(o, found.State); err != nil {
 			return err
 		}
 		for p, end := range ends {

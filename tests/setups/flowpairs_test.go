@@ -26,6 +26,9 @@ func (p *pairs) actions() []action {
 }
 
 func (p *pairs) match(a, b item) bool {
+	if a.N == notJSON || b.N == notJSON {
+		return false
+	}
 	if p.unique {
 		return a.ID == b.ID/3
 	}
@@ -44,17 +47,12 @@ func (g *flowGenerator) addPairs() {
 		g.kinds["unique join keys"] = true
 	}
 	s := step{
-		role: &role{place: inDerivation, source: g.pairs.of[0].source, output: g.pairs.output}, name: g.name + "-pairs", start: "earliest",
-		actions: g.pairs.actions(),
+		role: &role{place: inDerivation, source: g.pairs.of[0].source, second: g.pairs.of[1].source, output: g.pairs.output},
+		name: g.name + "-pairs", start: "earliest", actions: g.pairs.actions(),
 	}
 	for i := range g.manifests {
 		g.manifests[i].steps = append(slices.Clip(g.manifests[i].steps), s)
 	}
-}
-
-// inputs returns the member of that name in the step's manifest entry.
-func (p *pairs) inputs() []object {
-	return []object{{"topic": p.of[0].source.name}, {"topic": p.of[1].source.name}}
 }
 
 // checkPairs waits until each pair of matching events is in the output once, and no other.

@@ -2,12 +2,11 @@ package setups
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"math/bits"
 	"net/http"
 	"slices"
 	"strconv"
@@ -21,11 +20,13 @@ import (
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
-// flowRun executes a flow. It resumes only what it has paused, and restarts only what it has killed.
+// flowRun executes a flow. It resumes only what it has paused or what has stopped at a malformed event, and restarts only what it
+// has killed.
 type flowRun struct {
 	*run
 	*flow
 	ledger ledger
+	skips  []skip
 	oldest atomic.Int64 // the last manifest that was applied
 	newest int          // the last manifest that was attempted
 
@@ -85,7 +86,7 @@ func (r *flowRun) execute(timeout *time.Timer) {
 		if r.pairs != nil && !r.failed() {
 			r.checkPairs(out)
 		}
-		if i == len(r.flow.rounds)-1 && r.windows != nil && !r.failed() {
+		if round.closes && !r.failed() {
 			r.checkWindows(out)
 			for _, a := range r.aggregations {
 				r.checkAggregation(a, out)
@@ -159,7 +160,11 @@ func (r *flowRun) sendDuring(t traffic, change func(begin func())) {
 
 func (r *flowRun) sendBatch(s sender, b flowBatch) {
 	var records []*kgo.Record
-	for _, e := range b.items {
+	for i := range b.items {
+		e := &b.items[i]
+		if e.time == futureTime {
+			e.time = time.Now().Add(futureLead).UnixMilli()
+		}
 		k := &kgo.Record{Topic: b.stream.name, Partition: partitionOf(e.Key, b.stream.partitions), Key: []byte(e.Key), Timestamp: time.UnixMilli(e.time)}
 		if e.Key == "" {
 			k.Key = nil
@@ -168,23 +173,24 @@ func (r *flowRun) sendBatch(s sender, b flowBatch) {
 			k.Partition = int32(e.ID) % b.stream.partitions
 		}
 		if !e.deleted {
-			k.Value = []byte(asJSON(e))
+			k.Value = e.value()
 		}
 		records = append(records, k)
 	}
 	oldest := int(r.oldest.Load())
-	r.until("write to "+b.stream.name, func() error {
-		receipts, err := s.send(records, b.abort)
-		if slices.Contains(receipts, refused) || slices.Contains(receipts, abandoned) {
+	var receipts []receipt
+	r.until("write to "+b.stream.name, func() (err error) {
+		receipts, err = s.send(records, b.abort)
+		if !b.items[0].malformed() && (slices.Contains(receipts, refused) || slices.Contains(receipts, abandoned)) {
 			return permanent{errors.New("a record was refused, although no stage refuses any")}
 		}
 		return err
 	})
-	for _, e := range b.items {
+	for i, e := range b.items[:len(receipts)] {
 		switch rows := r.ledger.rows[e.Shop]; {
 		case b.abort:
 		case b.stream != r.rows:
-			r.ledger.events = append(r.ledger.events, &sentEvent{item: e, stream: b.stream, oldest: oldest, row: len(rows) - 1})
+			r.ledger.add(&sentEvent{item: e, stream: b.stream, oldest: oldest, row: len(rows) - 1, receipt: receipts[i]}, r.grace())
 		case e.deleted:
 			r.ledger.rows[e.Shop] = append(rows, 0)
 		default:
@@ -193,27 +199,37 @@ func (r *flowRun) sendBatch(s sender, b flowBatch) {
 	}
 }
 
-// webhookSender delivers each record until it is accepted, and then once more, as a sender may.
+// webhookSender delivers each record until it is accepted or rejected. It repeats the first of several, as a sender may.
 func (r *flowRun) webhookSender(s *stream) sender {
 	turn := 0
 	return sender{close: func() {}, send: func(records []*kgo.Record, _ bool) ([]receipt, error) {
-		for _, k := range append(records, records[0]) {
+		receipts := allOf(accepted, records)
+		if len(records) > 1 {
+			records = append(records, records[0])
+		}
+		for i, k := range records {
 			r.until("deliver a webhook to "+s.name, func() error {
 				turn++
-				return r.deliver(r.cluster.urls[turn%len(r.cluster.urls)]+"/v1/webhooks/"+s.name, k)
+				err := r.deliver(r.cluster.urls[turn%len(r.cluster.urls)]+"/v1/webhooks/"+s.name, k)
+				if errors.Is(err, errRejected) {
+					receipts[i%len(receipts)], err = refused, nil
+				}
+				return err
 			})
 		}
-		return nil, nil
+		return receipts, nil
 	}}
 }
+
+var errRejected = errors.New("the webhook was rejected")
 
 func (r *flowRun) deliver(url string, k *kgo.Record) error {
 	request, err := http.NewRequestWithContext(r.ctx, http.MethodPost, url, bytes.NewReader(k.Value))
 	if err != nil {
 		return permanent{err}
 	}
-	var e item
-	if err := json.Unmarshal(k.Value, &e); err != nil {
+	e, err := parseItem(string(k.Value))
+	if err != nil {
 		return permanent{err}
 	}
 	request.Header.Set("Authorization", "Bearer "+webhookToken)
@@ -227,6 +243,9 @@ func (r *flowRun) deliver(url string, k *kgo.Record) error {
 	switch status := response.StatusCode; {
 	case status == http.StatusOK:
 		return nil
+	case status == http.StatusUnprocessableEntity:
+		r.heard(string(body))
+		return errRejected
 	case status == http.StatusServiceUnavailable || err != nil:
 		return fmt.Errorf("status %d: %s", status, body)
 	default:
@@ -280,6 +299,9 @@ func (r *flowRun) awaitDerivation(s step, paused string) {
 		if err != nil {
 			return err
 		}
+		if d.PausedRecord != nil {
+			return cmp.Or(r.skipIn(d), errors.New("it had paused itself: "+d.PauseReason))
+		}
 		if paused != "" && slices.ContainsFunc(d.Progress, func(p client.DerivationProgress) bool {
 			return strings.Contains(p.Error, strconv.Quote(paused))
 		}) {
@@ -294,22 +316,27 @@ func (r *flowRun) awaitDerivation(s step, paused string) {
 	})
 }
 
-// describe checks that a derivation has not stopped, and has neither discarded a record nor found one late.
+// describe checks that a derivation has paused only at a record, has discarded only skipped records, and has found no timely
+// record late.
 func (r *flowRun) describe(s step) (*client.Derivation, error) {
 	d, err := r.client.Derivation(r.ctx, s.name)
+	skipped := len(those(r.skips, func(k skip) bool { return k.step == s.name }))
+	behind := len(those(r.ledger.events, func(e *sentEvent) bool { return e.behind }))
 	switch r.heard(d); {
 	case err != nil:
 		return nil, err
-	case d.PauseReason != "":
+	case d.PauseReason != "" && d.PausedRecord == nil:
 		return nil, permanent{errors.New("it has paused itself: " + d.PauseReason)}
-	case d.Account != nil && d.Account.Discarded.Records+d.Account.Late > 0:
-		r.reporter(s.name)(checkAccount, "it has discarded records, or found some late: %s", asJSON(d.Account))
+	case d.Account != nil && (d.Account.Discarded.Records > int64(skipped) || d.Account.Late > int64(behind)):
+		r.reporter(s.name)(checkAccount, "want at most %d discarded and %d late records: %s", skipped, behind, asJSON(d.Account))
 	}
 	return d, nil
 }
 
-func (r *flowRun) windowStep() step {
-	return those(r.manifests[r.oldest.Load()].steps, func(s step) bool { return s.output == r.windows })[0]
+func (r *flowRun) windowStep() step { return r.writerOf(r.windows) }
+
+func (r *flowRun) writerOf(output *topic) step {
+	return those(r.manifests[r.oldest.Load()].steps, func(s step) bool { return s.output == output })[0]
 }
 
 // awaitWindowsHeld waits until the windows report that an input holds them back, or have reached a time nevertheless.
@@ -328,52 +355,9 @@ func (r *flowRun) awaitWindowsHeld(reached int64) {
 func (r *flowRun) collect() outcomes {
 	out := outcomes{at: map[*outlet]map[int]observed{}}
 	for _, o := range r.outlets {
+		r.skipInView(o)
 		out.at[o] = r.ledger.observe(o, outletKinds[o.kind].collect(r, o), r.reporter("the "+o.kind+" of "+o.source.name))
 	}
+	out.skips = r.skips
 	return out
-}
-
-// checkWindows waits for the result of each window that must have an event, and then repeats the comparison with them.
-func (r *flowRun) checkWindows(out outcomes) {
-	report := r.reporter(r.windows.name)
-	r.until("wait for the windows", func() error {
-		if _, err := r.describe(r.windowStep()); err != nil {
-			return err
-		}
-		out.windows = r.readWindows(report)
-		for _, e := range r.ledger.events {
-			if _, mismatch := r.explain(e, out); mismatch != "" && out.windows[e.window()] == 0 && !r.failed() {
-				d, _ := r.describe(r.windowStep())
-				return fmt.Errorf("window %+v has no result: %s", e.window(), asJSON(d))
-			}
-		}
-		return nil
-	})
-	r.compare(&r.ledger, out, report)
-	for _, e := range r.ledger.events {
-		out.windows[e.window()] &^= e.Bit
-	}
-	for w, rest := range out.windows {
-		if rest != 0 {
-			report(checkWindows, "no acknowledged event explains the bits %b of window %+v", rest, w)
-		}
-	}
-}
-
-func (r *flowRun) readWindows(report reportFunc) map[window]int64 {
-	sums := map[window]int64{}
-	for _, a := range r.arrivals(r.windows.name, r.windows.partitions, "HTTP consumer") {
-		var result struct {
-			Start  int64
-			Count  int
-			Fields struct{ Bit struct{ Sum int64 } }
-		}
-		err := json.Unmarshal([]byte(a.value), &result)
-		w, sum := window{Key: a.key, Start: result.Start}, result.Fields.Bit.Sum
-		if err != nil || sums[w] != 0 || bits.OnesCount64(uint64(sum)) != result.Count {
-			report(checkWindows, "%+v is a second result of its window, or counts an event twice", a)
-		}
-		sums[w] |= sum
-	}
-	return sums
 }

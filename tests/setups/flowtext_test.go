@@ -7,6 +7,7 @@ import (
 
 func (f *flow) String() string {
 	var text strings.Builder
+	fmt.Fprintf(&text, "default settings: %t\n", f.defaults)
 	for _, s := range append([]*stream{f.rows}, f.streams...) {
 		fmt.Fprintf(&text, "stream %s by %s, %d partitions\n", s.name, s.entry, s.partitions)
 	}

@@ -84,6 +84,15 @@ var reversions = table[reversion]{
 	"apply drains the old flow": {flow: true, seed: 1590, check: checkRecords, change: harness.Change{
 		File: "core/broker/internal/deploy/schedule.go", Old: "p.choose(n, c)", New: "if !REVERTED { p.choose(n, c) }",
 	}},
+	// Default settings, and a stop of a derivation.
+	"derivations pause by default": {flow: true, seed: 2251, check: checkAccount, change: harness.Change{
+		File: "core/broker/internal/admin/deadlettertopics.go", Old: "s.OnError, s.DeadLetterTopic)",
+		New: "s.OnError, s.DeadLetterTopic); if REVERTED && s.OnError == abi.OnErrorPause { s.OnError = abi.OnErrorDrop }",
+	}},
+	// Default settings, windows, and a future event in the first round of the only stream, which has one partition.
+	"the future closes no window": {flow: true, seed: 2251, check: checkAccount, change: harness.Change{
+		File: "core/derive/upstream.go", Old: "return streamtime.Present()", New: "if REVERTED { return 1 << 50 }; return streamtime.Present()",
+	}},
 }
 
 // brokenBinary builds one broker with all reversions, because each build is slow.

@@ -6,7 +6,9 @@
 //
 // A seed also generates a flow: streams that enter by producers, links and webhooks, chains of derivations with a join and
 // windows, outlets, and manifests that replace each other under traffic. The model of a flow knows only the manifests and the
-// acknowledged inputs. One manifest must explain all that became of an event.
+// acknowledged inputs. One manifest must explain all that became of an event. Most flows have the default settings, and get
+// late, future and malformed events. No event may then vanish: it is in a result, filtered, rejected to its producer or in a
+// dead-letter topic, or a step stops at it until the test skips it.
 //
 // To test something new, add an entry to a table: formats, stageKinds, redactions, pipelines, branches, changes,
 // encoders, producers or consumers; for flows, flowChanges, diversions, outletKinds or aggregateModes.
@@ -17,6 +19,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -147,6 +150,8 @@ func TestEveryKindOfFlow(t *testing.T) {
 		"repartitioned filler", "repartitioned step", "windows by a field", "add a step", "remove a step", "replace a step",
 		"table behind a paused link", "windows of a paused link and another stream", "add partitions before a backlog",
 		"totals by key", "events without a key", "a second partitioner", "stream join",
+		"disorder", "late event", "future event", "future event by link", "late event after the results", "text for a number", "not JSON",
+		"rejection by a pipeline", "stop of a view", "stop of a derivation",
 	}) {
 		if !covered[kind] {
 			t.Errorf("none of the seeds %v has the kind %q", seeds, kind)
@@ -154,6 +159,31 @@ func TestEveryKindOfFlow(t *testing.T) {
 	}
 	t.Logf("seeds %v", seeds)
 	reportFindings(t, runSeeds(t, harness.Options{}, generateFlow, seeds...))
+}
+
+func TestMostFlowsHaveDefaultsAndIrregularEvents(t *testing.T) {
+	t.Parallel()
+	const flows = 10
+	named := regexp.MustCompile(`"(on_error|on_invalid|all_writes|grace|late|max_ahead|idle_timeout_ms|dead_letter_topic)"`)
+	for first := uint64(0); first < 200; first += flows {
+		count := 0
+		for seed := first; seed < first+flows; seed++ {
+			s := generateFlow(seed)
+			declared := ""
+			for _, m := range s.flow.manifests {
+				for _, step := range m.steps {
+					declared += asJSON(s.flow.entry(step))
+				}
+			}
+			timed := s.kinds["late event"] && s.kinds["future event"] || !s.kinds["events by producer"] && !s.kinds["events by link"]
+			if !named.MatchString(declared) && timed && s.kinds["text for a number"] {
+				count++
+			}
+		}
+		if count < flows/2 {
+			t.Errorf("%d of the %d flows from seed %d have default settings and irregular events, want at least half", count, flows, first)
+		}
+	}
 }
 
 func TestSeedReproducesTheSetup(t *testing.T) {
