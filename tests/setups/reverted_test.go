@@ -50,7 +50,8 @@ var reversions = table[reversion]{
 	}},
 	// A rename of a masked field.
 	"redaction follows renames": {seed: 35, check: checkSecret, change: harness.Change{
-		File: "core/transform/fields.go", Old: "all[i] = step{Stage: s,", New: `if REVERTED { name = "" }; all[i] = step{Stage: s,`,
+		File: "core/transform/schemas.go", Old: "abi.PlaceDerivation, s.Members",
+		New: "abi.PlaceDerivation, s.Members; if REVERTED { stage.Paths, stage.Members = nil, nil }",
 	}},
 	// A lookup in a derivation, and a kill.
 	"stored answers of lookups": {seed: 14081, check: checkAccount, rareSaves: true, change: harness.Change{
@@ -85,7 +86,7 @@ var reversions = table[reversion]{
 		File: "core/broker/internal/deploy/schedule.go", Old: "p.choose(n, c)", New: "if !REVERTED { p.choose(n, c) }",
 	}},
 	// Default settings, and a stop of a derivation.
-	"derivations pause by default": {flow: true, seed: 2251, check: checkAccount, change: harness.Change{
+	"derivations pause by default": {flow: true, seed: 2251, check: checkRecords, change: harness.Change{
 		File: "core/broker/internal/admin/deadlettertopics.go", Old: "s.OnError, s.DeadLetterTopic)",
 		New: "s.OnError, s.DeadLetterTopic); if REVERTED && s.OnError == abi.OnErrorPause { s.OnError = abi.OnErrorDrop }",
 	}},
