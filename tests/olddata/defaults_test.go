@@ -10,7 +10,7 @@ import (
 // within the default grace.
 func checkDefaults(t *testing.T, c *client.Client) {
 	ctx := deadline(t)
-	expectValues(t, c, "public-charges", `{"n":1}`)
+	expectValues(t, c, "public-fees", `{"n":1}`)
 	_, err := c.ProduceNDJSON(ctx, "readings", 0, []byte(`{"key":"7","value":{"state":"next"},"timestamp":185000}
 {"key":{"id":7},"value":{"state":"a"},"timestamp":125000}
 {"key":"7","value":{"state":"next"},"timestamp":195000}`))

@@ -31,7 +31,7 @@ func skippedInView(ctx context.Context, c *client.Client) error {
 	stage := client.Stage{Module: "redact", Config: json.RawMessage(`{"remove":["card"]}`)}
 	redact, err := plugins.Module(stage.Module)
 	return errors.Join(err, errorOf(c.PutModule(ctx, stage.Module, redact)),
-		createTopic(ctx, c, "charges", "not JSON", `{"card":"1","n":1}`),
-		errorOf(c.PutView(ctx, "public-charges", "charges", []client.Stage{stage})),
-		client.Discards{Client: c}.SkipInView(ctx, "public-charges", api.ViewSkip{}))
+		createTopic(ctx, c, "fees", "not JSON", `{"card":"1","n":1}`),
+		errorOf(c.PutView(ctx, "public-fees", "fees", []client.Stage{stage})),
+		client.Discards{Client: c}.SkipInView(ctx, "public-fees", api.ViewSkip{}))
 }

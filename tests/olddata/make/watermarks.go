@@ -45,5 +45,5 @@ func stageIDs(ctx context.Context, c *client.Client) error {
 	first := client.Stage{ID: "brief", Module: "unique", Config: json.RawMessage(`{"by":"value","within":"1s"}`)}
 	return errorOf(c.PutDerivation(ctx, "tally", client.DerivationSpec{
 		Topic: d.Topic, Output: d.Output, Stages: append([]client.Stage{first}, d.Stages...), IdleTimeoutMS: api.IdleTimeoutOff,
-	}))
+	}, client.AllowMixed()))
 }
