@@ -220,8 +220,10 @@ func TestApplyDividesLargeChanges(t *testing.T) {
 func TestApplyAcceptsARouteThatLeadsBack(t *testing.T) {
 	t.Parallel()
 	newSession(t, "off").want(0, `
-topics: [{name: in}, {name: out}]
-derivations: [{name: retry, topic: in, output: out, stages: [{module: route, config: {routes: [{when: "value.again == true", to: in}]}}]}]
+topics: [{name: in}, {name: tried}, {name: out}]
+derivations:
+  - {name: try, topic: in, output: tried, stages: [{module: pass}]}
+  - {name: retry, topic: tried, output: out, stages: [{module: route, config: {routes: [{when: "value.again == true", to: in}]}}]}
 `, applyStdin)
 }
 

@@ -40,7 +40,7 @@ func TestChangesAreLogged(t *testing.T) {
 			_, _, err := b.SetPipeline(ctx, "orders", api.PipelineSpec{Stages: stages}, nil)
 			return err
 		},
-			`msg="pipeline set" topic=orders version=1 stages=[commands@1]` + by},
+			`msg="pipeline set" topic=orders version=1 stages=[commands@1] all_writes=true` + by},
 		{func() error { return b.DeletePipeline(ctx, "orders", nil) }, `msg="pipeline deleted" topic=orders` + by},
 		{func() error {
 			_, _, err := b.PutView(ctx, "seen", api.ViewSpec{Topic: "orders", Stages: stages}, nil)

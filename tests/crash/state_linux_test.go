@@ -98,7 +98,7 @@ func commandProducer(t *testing.T, c *client.Client) *client.Producer {
 
 // sendCommands produces until stop is closed, and at least the given number of records.
 func sendCommands(t *testing.T, p *client.Producer, seed uint64, least int, stop <-chan struct{}) {
-	rng, start := rand.New(rand.NewPCG(seed, 0)), time.Now().UnixMilli()
+	rng, start := rand.New(rand.NewPCG(seed, 0)), time.Now().Add(-time.Hour).UnixMilli() // future timestamps would wait for the clock
 	for n := 0; ; n++ {
 		_ = p.Send(t.Context(), stateCommand(rng, start+int64(n)), nil) // the model reads what was stored
 		if n%50 != 0 || n < least {

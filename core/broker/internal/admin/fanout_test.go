@@ -24,7 +24,9 @@ func TestLargeFanOutLosesNothing(t *testing.T) {
 	stages := []api.Stage{
 		brokertest.Push(t, s.Broker, "copies", wasmtest.Copies(copies)), brokertest.Push(t, s.Broker, "keep", wasmtest.Identity()),
 	}
-	s.view("view", "in", stages...)
+	firstOnly := slices.Clone(stages)
+	firstOnly[0].OnError, firstOnly[1].OnError = api.OnErrorDrop, api.OnErrorDrop // a view cannot return the copies
+	s.view("view", "in", firstOnly...)
 	brokertest.WantValues(t, s.fetch(t.Context(), "view", 0), values...)
 	if got := s.fetch(t.Context(), "view", records-1); !slices.Contains(got, values[records-1]) {
 		t.Errorf("a fetch of the last record returns %d others", len(got))

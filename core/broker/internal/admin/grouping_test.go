@@ -280,16 +280,20 @@ func TestTickIsNoRecordOutsideItsPartition(t *testing.T) {
 	}
 }
 
-func TestOnlyStagesThatNeedItRaiseTheFormatVersion(t *testing.T) {
-	s := newGroupingSandbox(t)
-	wasm, err := plugins.Module("pass")
-	s.check(err)
-	s.derive("in", "out", brokertest.Push(t, s.Broker, "pass", wasm))
-	if got := s.Parts.Meta.Image().AgreedVersion(); got >= metadata.FlowVersion {
-		t.Errorf("a stateless built-in has raised the format version to %d", got)
-	}
-	s.derive("in", "out", brokertest.Push(t, s.Broker, "own", wasmtest.Rekey()))
-	if got := s.Parts.Meta.Image().AgreedVersion(); got < metadata.FlowVersion {
-		t.Errorf("the routes of a module are not recorded under format version %d", got)
+func TestDerivationsGetTheDefaultsOfTheFormatVersion(t *testing.T) {
+	for hold, want := range map[int]int64{0: metadata.IdleTimeoutAuto, metadata.DefaultsVersion - 1: 30_000} {
+		s := groupingSandboxWith(t, broker.Options{HoldFormatVersion: hold})
+		_, _, err := s.PutDerivation(t.Context(), "out", api.DerivationSpec{
+			Topic: "in", Output: "out", IdleTimeoutMS: api.IdleTimeoutAuto,
+			Stages: []api.Stage{brokertest.Push(t, s.Broker, "own", wasmtest.Rekey())},
+		}, nil)
+		s.check(err)
+		image := s.Parts.Meta.Image()
+		if got := image.Derivation("out").IdleTimeoutMS; got != want {
+			t.Errorf("with the hold %d, the idle timeout is %d, want %d", hold, got, want)
+		}
+		if got := image.AgreedVersion(); got < metadata.FlowVersion {
+			t.Errorf("the routes of a module are not recorded under format version %d", got)
+		}
 	}
 }

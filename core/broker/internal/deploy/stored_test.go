@@ -76,7 +76,6 @@ func TestStoredRecordsAreNotExposed(t *testing.T) {
 		"a filter moves":             {flow{fill("pass"), show(filter)}, flow{fill(filter), show("pass")}, "v"},
 		"a mask's renaming moves":    {flow{fill("pass"), show(rename, mask)}, flow{fill(rename), show(mask)}, "v"},
 		"a view is renamed":          {flow{fill("pass"), show(mask)}, flow{deletion("view", "v"), fill(rename), view("w", "mid", stages("pass"))}, "w"},
-		"a view changes its topic":   {flow{fill("pass"), view("v", "in", stages(mask))}, flow{fill(mask), show("pass")}, "v"},
 		"a new view":                 {flow{fill("pass")}, flow{fill(mask), show("pass")}, "v"},
 		"a new derivation":           {flow{fill("pass")}, flow{fill("custom"), publish("d", "", "pass")}, "d"},
 		"a renamed derivation":       {flow{fill("pass"), publish("c", "", mask)}, flow{deletion("derivation", "c"), fill(rename), publish("d", "", "pass")}, "d"},

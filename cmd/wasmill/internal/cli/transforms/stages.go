@@ -23,7 +23,7 @@ import (
 const stageHelp = `
 A --stage is MODULE[@VERSION], then comma-separated settings, with config last:
   on_error=reject|skip|drop|dead_letter   policy for a record that the stage fails on
-  on_error=pause                          stop before a failed or rejected record; default, except in a pipeline
+  on_error=pause                          stop at a failed or rejected record; default, except on write
   dead_letter_topic=TOPIC                 send such records there; the topic is created if it is missing
   id=NAME                                 in a derivation: the name under which the stage keeps its state
   memory=SIZE                             memory limit per instance, such as 64MiB
