@@ -9,10 +9,11 @@ import (
 	"github.com/wasmill/wasmill/core/internal/console"
 )
 
-// The console's files contain no data, so they need no credentials. Its routes are not part of the API.
+// The console's files contain no data, so they need no credentials. Its routes are not part of the API, and its
+// pages read the query.
 var (
-	consoleFile     = &wire.Route{Method: "GET", Pattern: console.Prefix + "{path}", Handle: serveConsole, Public: true}
-	consoleRedirect = &wire.Route{Method: "GET", Pattern: "/", Handle: redirectToConsole, Public: true}
+	consoleFile     = &wire.Route{Method: "GET", Pattern: console.Prefix + "{path}", Handle: serveConsole, Public: true, Query: true}
+	consoleRedirect = &wire.Route{Method: "GET", Pattern: "/", Handle: redirectToConsole, Public: true, Query: true}
 )
 
 // consoleRoute returns the route of a request for the web console, or nil.
