@@ -114,7 +114,7 @@ func TestReplayOutcomes(t *testing.T) {
 	t.Parallel()
 	s := serveDeadLetters(t)
 	s.put("/v1/topics/orders/pipeline", stagesWithDeadLetters("closed"))
-	s.put("/v1/topics/other/pipeline", stagesWithDeadLetters("closed"))
+	s.put("/v1/topics/other/pipeline", `"all_writes":false,`+stagesWithDeadLetters("closed"))
 	for _, key := range []string{"ok", "bad", "away", "drop", strings.Repeat("large", 1000)} {
 		s.produce("orders", `{"key":"`+key+`"}`)
 	}

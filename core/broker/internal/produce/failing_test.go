@@ -83,7 +83,7 @@ func TestRequestsDoNotPileUpBehindAFailingModule(t *testing.T) {
 	if _, _, err := b.SetPipeline(t.Context(), "orders", api.PipelineSpec{Stages: stages}, nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := b.PutView(t.Context(), "seen", api.ViewSpec{Topic: "orders", Stages: stages}, nil); err != nil {
+	if _, _, err := b.PutView(t.Context(), "seen", api.ViewSpec{Topic: "orders", Stages: dropping(stages)}, nil); err != nil {
 		t.Fatal(err)
 	}
 	write := func() error {
@@ -220,7 +220,7 @@ func TestViewThroughAFailingModule(t *testing.T) {
 	brokertest.Put(t, b, "orders", 0, trapping...)
 	brokertest.Put(t, b, "orders", 0, "keep too")
 	brokertest.Put(t, b, "orders", 0, trapping...)
-	if _, _, err := b.PutView(t.Context(), "seen", api.ViewSpec{Topic: "orders", Stages: brokertest.PushCommands(t, b)}, nil); err != nil {
+	if _, _, err := b.PutView(t.Context(), "seen", api.ViewSpec{Topic: "orders", Stages: dropping(brokertest.PushCommands(t, b))}, nil); err != nil {
 		t.Fatal(err)
 	}
 	for range 3 {
@@ -240,10 +240,10 @@ func TestFailuresAreTold(t *testing.T) {
 	if _, _, err := b.SetPipeline(t.Context(), "orders", api.PipelineSpec{Stages: stages}, nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := b.PutView(t.Context(), "seen", api.ViewSpec{Topic: "orders", Stages: stages}, nil); err != nil {
+	if _, _, err := b.PutView(t.Context(), "seen", api.ViewSpec{Topic: "orders", Stages: dropping(stages)}, nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := b.PutDerivation(t.Context(), "derive", api.DerivationSpec{Topic: "orders", Output: "derived", Stages: stages}, nil); err != nil {
+	if _, _, err := b.PutDerivation(t.Context(), "derive", api.DerivationSpec{Topic: "orders", Output: "derived", Stages: dropping(stages)}, nil); err != nil {
 		t.Fatal(err)
 	}
 	failures := map[string]func() ([]api.StageFailures, error){
@@ -281,4 +281,13 @@ func TestFailuresAreTold(t *testing.T) {
 			t.Errorf("%s: %+v", kind, f)
 		}
 	}
+}
+
+// dropping returns stages that discard the records on which they fail.
+func dropping(stages []api.Stage) []api.Stage {
+	stages = slices.Clone(stages)
+	for i := range stages {
+		stages[i].OnError = api.OnErrorDrop
+	}
+	return stages
 }

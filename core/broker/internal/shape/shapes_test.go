@@ -36,12 +36,14 @@ func TestShapesAreWhole(t *testing.T) {
 		}},
 		{*Module(&metadata.Module{
 			Name: "m", Version: 1, SHA256: "aa", Size: 2, ABI: "v1", Fields: []string{"key"}, CreatedAt: at,
-		}), nil},
+		}), []string{"Builtin"}},
 		{*Pipeline(&metadata.Pipeline{
 			Topic: "t", Version: 1, Stages: stages, UpdatedAt: at, Candidate: candidate, AllWrites: true,
 		}), []string{"Error", "Failures", "Stats", "Bypassed", "Warnings", "Account"}},
 		{Pipeline(&metadata.Pipeline{Candidate: candidate}).Candidate.CandidateSpec, nil},
-		{*View(&metadata.View{Name: "v", Topic: "t", Version: 1, Stages: stages, UpdatedAt: at}), []string{"Error", "Failures", "Stats", "Warnings", "Account"}},
+		{*View(&metadata.View{
+			Name: "v", Topic: "t", Version: 1, Stages: stages, UpdatedAt: at, Skips: []metadata.ViewSkip{{Offset: 1}},
+		}), []string{"Error", "Failures", "Stats", "Warnings", "Account", "Stop"}},
 		{Derivation(&metadata.Derivation{
 			ID: 1, Name: "d", Topic: "t", Output: "o", StartFrom: "latest", Version: 1, Paused: true, Stages: stages, UpdatedAt: at,
 			IdleTimeoutMS: 1, Halted: "it loops", Inputs: []metadata.Input{{Topic: "t"}, {Topic: "u"}},
