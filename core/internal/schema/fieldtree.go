@@ -57,7 +57,8 @@ func (t *FieldTree) observe(value any, depth int, budget *int) {
 	}
 }
 
-// FieldTree returns the fields that the JSON form of a value can have, also under their aliases. It agrees with HasPath.
+// FieldTree returns the fields that the JSON form of a value can have, also under their aliases. Unlike HasPath, it lets an
+// open JSON Schema object have fields that it does not list.
 func (s *Schema) FieldTree() *FieldTree {
 	type pending struct {
 		tree    *FieldTree
@@ -71,6 +72,7 @@ func (s *Schema) FieldTree() *FieldTree {
 			at.tree.open = true
 			continue
 		}
+		at.tree.open = slices.ContainsFunc(at.objects, isOpen)
 		named, others := membersOf(at.objects)
 		if others != nil {
 			at.tree.others, budget = &FieldTree{}, budget-1

@@ -159,6 +159,12 @@ func jsonParts(s *jsonschema.Schema) []*jsonschema.Schema {
 	return slices.DeleteFunc(parts, func(part *jsonschema.Schema) bool { return part == nil })
 }
 
+// isOpen reports whether an object can have fields besides its members.
+func isOpen(o object) bool {
+	s, ok := o.(jsonObject)
+	return ok && (s.AdditionalProperties == true || s.AdditionalProperties == nil && s.UnevaluatedProperties == nil)
+}
+
 func (o jsonObject) members() (all []member) {
 	add := func(name string, anyKey bool, s *jsonschema.Schema) {
 		all = append(all, member{name: name, anyKey: anyKey, objects: func() []object { return jsonObjects(s) }})

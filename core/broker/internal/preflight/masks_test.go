@@ -11,6 +11,8 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/schema/registry"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -89,6 +91,28 @@ func TestMasksAreComparedWithRecordsAndStages(t *testing.T) {
 	f.refused(f.tryPipeline("in", builtins(masking("crad"))...), `^pipeline in: .*have "card"`)
 	_, _, err := f.SetPipeline(f.ctx, "in", api.PipelineSpec{Candidate: &api.CandidateSpec{Stages: builtins(masking("crad"))}}, nil)
 	f.refused(err, `candidate stage 0 .*have "card"`)
+}
+
+// A property cannot be added compatibly to an open schema, so its mask must be accepted without that.
+func TestAnOpenJSONSchemaPermitsOtherMasks(t *testing.T) {
+	t.Parallel()
+	f := start(t)
+	const lacked = `"mail" hides nothing`
+	for topic, c := range map[string]struct{ more, want string }{
+		"open":        {"", ""},
+		"additional":  {`,"additionalProperties":true`, ""},
+		"closed":      {`,"additionalProperties":false`, lacked},
+		"unevaluated": {`,"$schema":"https://json-schema.org/draft/2020-12/schema","unevaluatedProperties":false`, lacked},
+	} {
+		text := `{"type":"object","properties":{"card":{"type":"string"}}` + c.more + `}`
+		_, err := broker.NewSchemas(f.Broker.Broker).Serve(f.ctx, &registry.Request{
+			Op: registry.Register, Subject: topic + "-value", Definition: schema.Definition{Type: schema.JSON, Text: text},
+		})
+		f.check(err)
+		f.topic(topic, "value.schema.subject="+topic+"-value")
+		f.refused(f.tryView(topic, builtins(masking("mail"))...), c.want)
+		f.refused(f.tryView(topic, builtins(masking("crad"))...), `"crad".*"card"`)
+	}
 }
 
 func TestTheOutputOfAPipelineDoesNotDisproveItsMasks(t *testing.T) {
