@@ -31,7 +31,8 @@ func TestRedactionFollowsARename(t *testing.T) {
 		topic(t, c, name+"-out", 1)
 		topic(t, c, name+"-in", 1)
 		cliOutput(t, b, "pipeline", "set", name+"-in", "--stage", maskMail)
-		cliOutput(t, b, "view", "create", name+"-view", "--topic", name, "--stage", `scrub,decode=true,config={"fields":["email"]}`)
+		createView := []string{"view", "create", name + "-view", "--topic", name, "--stage", `scrub,decode=true,config={"fields":["email"]}`}
+		wantText(t, cliFailure(t, b, createView...), `mask "mail" instead`) // no version has the new name yet
 		cliOutput(t, b, "derive", "create", name, "--topic", name, "--output", name+"-out", "--stage", maskMail)
 		for _, field := range []string{"mail", "email"} {
 			for _, to := range []string{name, name + "-in"} {
@@ -41,6 +42,7 @@ func TestRedactionFollowsARename(t *testing.T) {
 			next.Schema = strings.Replace(s.Schema, map[string]string{"avro": `"mail"`, "proto": "mail"}[name], renamed, 1)
 			must(registryOf(t, b).CreateSchema(deadline(t), name+"-value", next))(t)
 		}
+		cliOutput(t, b, createView...)
 		awaitEnd(t, c, name+"-out", 0, 2)
 		for suffix, mask := range map[string]string{"-in": "[redacted]", "-out": "[redacted]", "-view": "[email]"} {
 			wantText(t, cliOutput(t, b, "consume", name+suffix), fmt.Sprintf(`{"id":1,"mail":%q}`+"\n"+`{"id":1,"email":%[1]q}`, mask))
@@ -233,5 +235,7 @@ func TestStagesDecodeKeysOnlyIfTheyAskForThem(t *testing.T) {
 	wantText(t, cliFailure(t, b, "produce", "plain", "--file", value, "--value-subject", "users-value",
 		"--key", `{"id":1,"mail":"a@x.org"}`, "--key-subject", "users-value"), "the key has an e-mail address")
 	wantText(t, keysAfter("written", "writer,decode=true", "old"), `{"id":2,"mail":"new"}`)
-	wantText(t, keysAfter("raw", `filter,decode=true,config={"keep":"not key contains 'mail'"}`, "old"), `{"id":1,"mail":"old"}`)
+	wantText(t, keysAfter("matched", `filter,decode=true,config={"keep":"key contains 'mail'"}`, "old"), `{"id":1,"mail":"old"}`)
+	pushScriptText(t, b, "reader", `export function transform(record, out) { if (record.keyBytes[0] === 0) out.keep(); }`) // the magic byte
+	wantText(t, keysAfter("raw", "reader,decode=true", "old"), `{"id":1,"mail":"old"}`)
 }
