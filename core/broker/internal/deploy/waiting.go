@@ -145,6 +145,7 @@ func (v version) outputEffects(n flow.Node) effects {
 			e.onError = ""
 		}
 		if e.plugin == "join" || e.plugin == "aggregate" {
+			e.onError = "" // even skip alters no record in the state, and it can end a pause
 			settings := map[string]any{}
 			maps.Copy(settings, e.settings())
 			maps.DeleteFunc(settings, func(name string, _ any) bool { return slices.Contains(admissionSettings, name) })
