@@ -76,7 +76,7 @@ var routeRules = map[string][2]string{
 
 	"GET /v1/views": {everybody}, "PUT /v1/views/x": {developers, `{"topic":"raw",` + stagesBody + "}"},
 	"GET /v1/views/x": {describers + " consumer"}, "DELETE /v1/views/x": {developers},
-	"POST /v1/views/x/skips":       {developers},
+	"POST /v1/views/x/skips":       {developers, `{"partition":0,"offset":0}`},
 	"POST /v1/views/x/acknowledge": {developers}, "POST /v1/topics/x/pipeline/acknowledge": {developers},
 
 	"GET /v1/deployments/latest": {everybody}, "POST /v1/deployments": {managers, `{"after":9}`},

@@ -67,7 +67,7 @@ func (f *fieldFlow) computedTombstones() {
 	}{
 		{[]string{`{"key":["'u'","value.id * 2"],"set":{"c":"value.customer.id"}}`}, `{"id":1}`, "u:2"},
 		{[]string{`{"value":{"n":"value.id"}}`, `{"key":"value.n"}`}, `{"id":1}`, "1"},
-		{[]string{`{"key":"length(key)"}`}, `{"id":1}`, "8"},
+		{[]string{`{"key":"concat('k', key)"}`}, `{"id":1}`, "k1"},
 		{[]string{`{"key":"value.customer.id"}`}, `{"id":1}`, fails},
 		{[]string{`{"key":["key","value.id"]}`}, `{"id":1}`, fails},
 		{[]string{`{"key":"coalesce(headers.h, 'x')"}`}, "a", fails},
@@ -116,7 +116,7 @@ derivations:
     topic: bids
     output: totals
     stages:
-      - {module: compute, config: {timestamp: value.at, key: lower(value.item), set: {cents: value.price * 100}}}
+      - {module: compute, on_error: drop, config: {timestamp: value.at, key: lower(value.item), set: {cents: value.price * 100}}}
       - {module: aggregate, on_error: pause, config: {size: 1m, grace: 0s, fields: [cents]}}
 tests:
   - name: windows follow the computed time

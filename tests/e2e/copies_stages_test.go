@@ -51,12 +51,14 @@ func TestCopiesAgreeWithTheRecords(t *testing.T) {
 	b := harness.Start(t, harness.Options{})
 	cliOutput(t, b, "apply", "-f", inputFile(t, copyingStages+", {name: "+strings.Join(outputs, "}, {name: ")+"}]"))
 	const dropped, state = "yes not_compacted tombstones_dropped", "yes state"
+	const lateLetters = "possibly dead_letter not_compacted"
 	want := map[string]string{
 		"topic users": "yes not_compacted", "topic header": "yes not_compacted", "topic late": dropped,
 		"topic pairs": dropped, "topic of-user": dropped, "topic by-mail": dropped, "topic from-key": dropped, "topic last": dropped,
 		"topic top": dropped, "topic sessions": dropped, "derivation asks": "possibly",
 		"derivation pairs": state, "derivation by-mail": state, "derivation last": state, "derivation distinct": state,
 		"derivation top": state, "derivation sessions": state,
+		"topic dead-letters.derivation.by-mail": lateLetters, "topic dead-letters.derivation.sessions": lateLetters + " tombstones_dropped",
 	}
 	wantCopies(t, copiesOf(t, b.Client(t), "users", "mail"), want)
 

@@ -47,7 +47,7 @@ func (f *fieldFlow) keptVersions() {
 	if err := remove(sr.HardDelete); err == nil || !strings.Contains(err.Error(), `"em"`) {
 		f.Fatalf("the deletion of the last version with the masked name: %v", err)
 	}
-	mask(`"mail","em"`)
+	mask(`"em"`)
 	if err := remove(sr.HardDelete); err != nil {
 		f.Fatal(err)
 	}
@@ -75,13 +75,13 @@ func (f *fieldFlow) rescaled() {
 			f.Errorf("%s has %s, want %s", view, got, want)
 		}
 	}
-	const recent = `filter,decode=true,config={"keep":"value.at > 1000"}`
+	const recent = `filter,on_error=drop,decode=true,config={"keep":"value.at > 1000"}`
 	f.write("times", avroRecord("T", "at", avroMillis), `{"at":2000}`)
 	f.derive("times-json", "times", "pass,encode=json")
 	awaitEnd(f.T, f.c, "times-json", 0, 1)
 	f.cli("view", "create", "recent", "--topic", "times", "-s", recent)
 	f.cli("view", "create", "timed", "--topic", "times", "-s", `filter,decode=true,config={"keep":"value.at exists"}`)
-	f.cli("view", "create", "recent-json", "--topic", "times-json", "-s", `filter,config={"keep":"value.at > 1000"}`)
+	f.cli("view", "create", "recent-json", "--topic", "times-json", "-s", `filter,on_error=drop,config={"keep":"value.at > 1000"}`)
 	f.want("times-json", `{"at":2000}`, `filter,config={"keep":"value.at > 1000"}`)
 	f.write("times", avroRecord("T", "at", avroMicros), `{"at":5000}`) // 5 ms
 	awaitEnd(f.T, f.c, "times-json", 0, 2)

@@ -54,13 +54,13 @@ func (f *fieldFlow) write(topic, schema, value string) {
 	f.cli("produce", topic, "--key", "1", "--value-subject", topic+"-value", "-f", inputFile(f.T, value))
 }
 
-// want reads a topic through stages.
+// want reads a topic through stages, which omit the records that they fail on.
 func (f *fieldFlow) want(topic, want string, stages ...string) {
 	f.Helper()
 	f.views++
 	name := fmt.Sprint("view-", f.views)
 	args := []string{"view", "create", name, "--topic", topic}
-	for _, stage := range stages {
+	for _, stage := range droppingFlags(stages) {
 		args = append(args, "-s", stage)
 	}
 	f.cli(args...)

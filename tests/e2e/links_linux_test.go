@@ -283,7 +283,8 @@ func TestLinkedTopicsAreReadOnlyAndReadable(t *testing.T) {
 
 	target.run("view", "create", "full", "--topic", "orders", "-s", "lookup"+joinUsers)
 	target.run("derive", "create", "join", "--topic", "orders", "--output", "joined", "-s", "lookup"+joinUsers)
-	target.run("derive", "create", "count", "--topic", "orders", "--output", "counts", "-s", `aggregate,config={"size":"1h","grace":"0s"}`)
+	target.run("derive", "create", "count", "--topic", "orders", "--output", "counts",
+		"-s", `aggregate,config={"size":"1ms","grace":"0s","last":["user"]}`)
 	for _, name := range []string{"full", "joined"} {
 		target.awaitValues(name, `{"user":"ann","row":1}`, `{"user":"bob","row":2}`)
 	}
@@ -312,7 +313,7 @@ func TestLinkedTopicsAreReadOnlyAndReadable(t *testing.T) {
 	}
 	wantText(t, fmt.Sprint(offsets), "[0 4]")
 	target.until(func() error {
-		if d := fmt.Sprint(*must(target.c.Derivation(deadline(t), "count"))(t)); !strings.Contains(d, "does not apply to a linked topic") {
+		if d := fmt.Sprint(*must(target.c.Derivation(deadline(t), "count"))(t)); !strings.Contains(d, "a later record") {
 			return errors.New(d)
 		}
 		return nil
@@ -320,11 +321,14 @@ func TestLinkedTopicsAreReadOnlyAndReadable(t *testing.T) {
 
 	target.refusesWrites(source.URL)
 
-	source.run("topic", "alter", "orders", "--config", "message.timestamp.after.max.ms=86400000")
-	later := &kgo.Record{Topic: "orders", Value: []byte(ann), Timestamp: time.Now().Add(2 * time.Hour)}
+	lastWindowClosed := func() bool { return strings.Contains(target.run("consume", "counts"), bob) }
+	if lastWindowClosed() {
+		t.Error("the last window has closed without a later record")
+	}
+	later := &kgo.Record{Topic: "orders", Value: []byte(ann)}
 	must(0, kafkaClient(t, source.Broker).ProduceSync(deadline(t), later).FirstErr())(t)
 	target.until(func() error {
-		if len(rows(t, target.c, "counts", 0)) == 0 {
+		if !lastWindowClosed() {
 			return errors.New("a later record does not close the window")
 		}
 		return nil
