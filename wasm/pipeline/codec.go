@@ -284,7 +284,7 @@ func (r *run) encodeKey(i int, made *record.Record) error {
 // encode replaces the key and value of a record that the module made from record i.
 func (r *run) encode(i int, made *record.Record, routed bool) error {
 	d := &r.out.decoding
-	r.restoreKey(i, made)
+	r.shown.restore(i, r.from.records[i].Key, made)
 	if r.narrows() {
 		return r.widen(i, made)
 	}

@@ -1,6 +1,11 @@
 package pipeline
 
-import "github.com/wasmill/wasmill/core/record"
+import (
+	"context"
+
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/wasm/abi"
+)
 
 // shownKeys is the input of a call whose keys StageSpec.DecodeKeys has replaced.
 type shownKeys struct {
@@ -8,25 +13,25 @@ type shownKeys struct {
 	records []record.Record // nil if the module gets the keys as they are
 }
 
-// decodeKeys replaces the keys of the next call, which begins with record first of r.from.
-func (r *run) decodeKeys(first int) (err error) {
-	r.shown = shownKeys{first: first}
-	if r.current.decodeKeys == nil {
+// decode replaces the keys of a call to a stage, which begins with record first of run.from.
+func (k *shownKeys) decode(ctx context.Context, s *stage, topic string, call *abi.Input, first int) (err error) {
+	*k = shownKeys{first: first}
+	if s.decodeKeys == nil {
 		return nil
 	}
-	if r.shown.records, err = r.current.decodeKeys(r.ctx, r.in.Topic, r.call.Records); r.shown.records != nil {
-		r.call.Records = r.shown.records
+	if k.records, err = s.decodeKeys(ctx, topic, call.Records); k.records != nil {
+		call.Records = k.records
 	}
 	return err
 }
 
-// restoreKey returns the original key to a record that has inherited the shown key of record i. An equal key that the module has
+// restore returns the original key to a record that has inherited the shown key of record i. An equal key that the module has
 // written is a new one.
-func (r *run) restoreKey(i int, made *record.Record) {
-	if r.shown.records == nil {
+func (k *shownKeys) restore(i int, original []byte, made *record.Record) {
+	if k.records == nil {
 		return
 	}
-	if shown := r.shown.records[i-r.shown.first].Key; len(shown) > 0 && len(made.Key) == len(shown) && &made.Key[0] == &shown[0] {
-		made.Key = r.from.records[i].Key
+	if shown := k.records[i-k.first].Key; len(shown) > 0 && len(made.Key) == len(shown) && &made.Key[0] == &shown[0] {
+		made.Key = original
 	}
 }

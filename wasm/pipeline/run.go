@@ -191,7 +191,7 @@ func (r *run) process(a, b int, searching bool) error {
 		return r.halves(a, b)
 	}
 	r.selectRecords(a, b)
-	if err := r.decodeKeys(a); err != nil {
+	if err := r.shown.decode(r.ctx, r.current, r.in.Topic, &r.call, a); err != nil {
 		return err
 	}
 	if r.pipeline.place == abi.PlaceDerivation {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
@@ -94,26 +95,26 @@ func (r *run) callsWithTables() error {
 		r.refuseRouted()
 	}
 	err = r.calls()
-	r.countLookups()
+	r.out.Lookups = r.tables.appendCounts(r.out.Lookups, r.current, r.from.records)
 	return err
 }
 
-// countLookups adds the lookups of the current stage to the result.
-func (r *run) countLookups() {
-	s := r.current
-	counts := Lookups{Stage: s.index, Module: s.label, Found: r.tables.found, Missed: r.tables.missed, ExpectsRows: s.expectsRows}
+// appendCounts appends what a stage has asked for some records, if anything.
+func (t *stageTables) appendCounts(all []Lookups, s *stage, records []record.Record) []Lookups {
+	counts := Lookups{Stage: s.index, Module: s.label, Found: t.found, Missed: t.missed, ExpectsRows: s.expectsRows}
 	if s.looksUpEach {
 		var values int64
-		for i := range r.from.records {
-			if r.from.records[i].Value != nil {
+		for i := range records {
+			if records[i].Value != nil {
 				values++
 			}
 		}
 		counts.Missed = max(values-counts.Found, 0)
 	}
 	if counts.Found+counts.Missed > 0 {
-		r.out.Lookups = append(r.out.Lookups, counts)
+		return append(all, counts)
 	}
+	return all
 }
 
 // A producer's retry runs a write pipeline again, possibly after a table has changed, and must route exactly what the
