@@ -203,8 +203,10 @@ func TestAggregateRefusesMistakesInSubtotals(t *testing.T) {
 	})
 }
 
-func TestAggregateFailsTheRecordThatOverflowsASubtotal(t *testing.T) {
+func TestAggregateContinuesALargeSubtotal(t *testing.T) {
 	const stats = `{"count":1,"sum":100000000000000000000,"min":100000000000000000000,"max":100000000000000000000,"avg":100000000000000000000}`
+	const twice = `{"count":2,"sum":200000000000000000000,"min":100000000000000000000,"max":100000000000000000000,"avg":100000000000000000000}`
 	newPartition(t, "aggregate").play(`{"subtotals":{"by":"s","values":[1],"fields":["n"]}}`,
-		`1 a {"s":1,"n":1e20} > a {"count":1,"subtotals":{"1":{"count":1,"fields":{"n":`+stats+`}}}}`, `1 a {"s":1,"n":1e20} > rejected 0`)
+		`1 a {"s":1,"n":1e20} > a {"count":1,"subtotals":{"1":{"count":1,"fields":{"n":`+stats+`}}}}`,
+		`1 a {"s":1,"n":1e20} > a {"count":2,"subtotals":{"1":{"count":2,"fields":{"n":`+twice+`}}}}`)
 }

@@ -5,6 +5,7 @@ package deploy
 import (
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -23,10 +24,11 @@ derivations:
 `, first, second)
 }
 
-// TestApplyDuringAnUpgrade runs the apply of both releases at each stage of an upgrade from the previous release.
+// TestApplyDuringAnUpgrade runs the apply of both releases at each stage of an upgrade from a release that
+// cannot switch several steps at once.
 func TestApplyDuringAnUpgrade(t *testing.T) {
 	skipIfShort(t)
-	from := releases[len(releases)-1]
+	from := releases[slices.IndexFunc(releases, func(r release) bool { return r.format == metadata.TierVersion })]
 	m := startOldCluster(t, from, harness.Release(t, from.commit))
 	apply := func(binary string, broker int, manifest string, flags ...string) error {
 		return m.cli(binary, broker).run(deadline(t), manifest, append([]string{"apply", "--no-trial", "-f", "-"}, flags...)...)
@@ -62,14 +64,13 @@ func TestApplyDuringAnUpgrade(t *testing.T) {
 	wantFormat(from.format)
 
 	m.restart(1, true)
-	check(t, apply(m.current, 0, chainManifest(version, -version)))
 	check(t, apply(m.current, 0, chainManifest(0, 0), "--dry-run"))
 	wantFormat(from.format)
 	m.restart(2, false)
 	m.restart(2, true)
 
 	await(t, "a switch", func() error { return apply(m.current, 0, chainManifest(0, 0)) })
-	if got := m.describe().FormatVersion; got != metadata.FlowVersion {
+	if got := m.describe().FormatVersion; got != metadata.KnownVersion {
 		t.Errorf("the format version is %d after a switch", got)
 	}
 	check(t, apply(m.old, 1, chainManifest(7, 8)))

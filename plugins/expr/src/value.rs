@@ -130,7 +130,8 @@ impl<'a> Facts<'a> {
 
     #[inline(never)]
     pub(crate) fn equal(&self, a: &Value<'a>, b: &Value<'a>) -> Truth {
-        let texts = |same: fn(&[u8], &[u8]) -> bool| self.to_text(a).zip(self.to_text(b)).is_some_and(|(a, b)| same(a, b));
+        let texts =
+            |same: fn(&[u8], &[u8]) -> bool| self.to_text(a).zip(self.to_text(b)).is_some_and(|(a, b)| same(a, b));
         Truth::from(match (a, b) {
             _ if a.is_text() && b.is_text() => texts(equal),
             (Value::Bool(a), Value::Bool(b)) => a == b,
