@@ -28,7 +28,7 @@ var (
 type effect struct {
 	module, plugin, hash string
 	config               json.RawMessage
-	onError              abi.OnError
+	onError              abi.OnError // "" for the policies that pass a failed record nowhere
 	decode               bool
 	encode               string
 	tables               []string
@@ -77,7 +77,10 @@ type effects []effect
 func (v version) effects(n flow.Node) (all effects) {
 	for _, s := range v.stages(n) {
 		e := effect{
-			module: s.Module, plugin: v.plugin(s), config: s.Config, onError: s.OnError, decode: s.Decode, encode: s.Encode, tables: s.Tables,
+			module: s.Module, plugin: v.plugin(s), config: s.Config, decode: s.Decode, encode: s.Encode, tables: s.Tables,
+		}
+		if s.OnError == abi.OnErrorSkip || s.OnError == abi.OnErrorDeadLetter {
+			e.onError = s.OnError
 		}
 		if e.plugin == "" {
 			e.hash = v.Module(s.Module, s.Version).SHA256

@@ -60,7 +60,7 @@ func (s *changeset) rewriteOf(n flow.Node, steps []flow.Node) *rewrite {
 	}
 	w := &rewrite{changeset: s, step: n, old: s.before.effects(n), now: s.after.effects(n)}
 	w.written = s.before.reached(n)
-	if n.Kind == flow.Topic && !s.before.guardsAll(n) && s.after.guardsAll(n) {
+	if n.Kind == flow.Topic && s.extendsToAllWrites(n) {
 		w.old = nil // some stored records have not passed the pipeline
 	}
 	for _, other := range steps { // new derivations take the place of a deleted one
@@ -89,6 +89,11 @@ func (w *rewrite) replacesAnother(added flow.Node, steps []flow.Node) bool {
 
 func (w *rewrite) writesAny(steps map[flow.Node]bool) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(steps)), func(n flow.Node) bool { return w.written[n] })
+}
+
+// extendsToAllWrites reports whether a topic's pipeline begins to apply to all writes.
+func (s *changeset) extendsToAllWrites(topic flow.Node) bool {
+	return !s.before.guardsAll(topic) && s.after.guardsAll(topic)
 }
 
 // guardsAll reports whether a topic's pipeline applies to all writes.

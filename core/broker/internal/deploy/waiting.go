@@ -102,6 +102,9 @@ func (s *changeset) surroundings(n flow.Node, old, now int) surroundings {
 			continue
 		}
 		r := revision{step, s.before.outputEffects(step), s.after.outputEffects(step)}
+		if step.Kind == flow.Pipeline && s.extendsToAllWrites(step) && r.old.equal(r.now) {
+			continue // the records miss no stage of either flow
+		}
 		if s.before.leads(step, n) || s.after.leads(step, n) {
 			around.earlier = append(around.earlier, r)
 		}
