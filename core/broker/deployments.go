@@ -94,7 +94,7 @@ func (d Deployments) Switch(ctx context.Context, id uint64, s api.DeploymentSwit
 	ctx, tab := b.quotas.Open(ctx)
 	defer tab.ChargeFuel()
 	for n, change := range s.Changes { // the draft must begin with an image that has the modules
-		if err := b.stageTables.builtins.install(ctx, stagesOf(change)); err != nil {
+		if err := b.stageTables.builtins.install(ctx, stagesOf(change), true); err != nil {
 			return nil, errcode.From(err).With("change", n)
 		}
 	}

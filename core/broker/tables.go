@@ -92,7 +92,7 @@ func (t stageTables) of(ctx context.Context, s api.Stage, draft []byte) ([]strin
 
 // complete returns a copy of stages with the tables of each. It first installs the built-in plugins that they name.
 func (t stageTables) complete(ctx context.Context, stages []api.Stage) (_ []api.Stage, err error) {
-	if err := t.builtins.install(ctx, stages); err != nil {
+	if err := t.builtins.install(ctx, stages, !t.local); err != nil {
 		return nil, err
 	}
 	stages = slices.Clone(stages)
@@ -117,7 +117,7 @@ func (t stageTables) completePipeline(ctx context.Context, spec api.PipelineSpec
 
 // completeFetch is complete for the stages that a fetch names. It authorizes the fetch first if it has to load a module.
 func (t stageTables) completeFetch(ctx context.Context, partitions []FetchPartition) (_ []FetchPartition, err error) {
-	incomplete := func(s api.Stage) bool { return transform.ConfiguredTable(s.Config) != "" || t.builtins.missing(s) }
+	incomplete := func(s api.Stage) bool { return transform.ConfiguredTable(s.Config) != "" || t.builtins.due(s) }
 	if !slices.ContainsFunc(partitions, func(p FetchPartition) bool { return slices.ContainsFunc(p.Stages, incomplete) }) {
 		return partitions, nil
 	}

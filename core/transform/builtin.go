@@ -15,3 +15,6 @@ func BuiltinOf(wasm []byte) string {
 	}
 	return builtin.Name(fmt.Sprintf("%x", sha256.Sum256(wasm)))
 }
+
+// OutdatedBuiltin is builtin.Outdated.
+func OutdatedBuiltin(name string, versions []string) bool { return builtin.Outdated(name, versions) }

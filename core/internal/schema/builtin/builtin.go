@@ -25,6 +25,7 @@ type build struct {
 	confined bool
 	// keyValues says that the module compares keys by value. Builds up to release 0.5.0 compare their spellings.
 	keyValues bool
+	current   bool // this program carries the module
 }
 
 // builds has the modules of this and earlier releases by their hashes.
@@ -34,12 +35,12 @@ var builds = sync.OnceValue(func() map[string]build {
 		confined = confined || strings.HasPrefix(line, "# Shared parsing")
 		keyValues = keyValues || strings.HasPrefix(line, "# Keys match by value")
 		if fields := strings.Fields(line); len(fields) == 2 {
-			byHash[fields[0]] = build{fields[1], confined, keyValues}
+			byHash[fields[0]] = build{fields[1], confined, keyValues, false}
 		}
 	}
 	for _, name := range plugins.Names() {
 		if module, err := plugins.Module(name); err == nil {
-			byHash[fmt.Sprintf("%x", sha256.Sum256(module))] = build{name, true, true}
+			byHash[fmt.Sprintf("%x", sha256.Sum256(module))] = build{name, true, true, true}
 		}
 	}
 	return byHash
@@ -48,6 +49,13 @@ var builds = sync.OnceValue(func() map[string]build {
 // Name returns the built-in plugin, of this or an earlier release, whose module has a SHA-256. It returns "" for any
 // other module.
 func Name(hash string) string { return builds()[hash].name }
+
+// Outdated reports whether a module is an earlier, unsigned build of the built-in plugin of its name. versions has the
+// SHA-256 of each version, oldest first. An earlier build that was uploaded after the current one is a choice, and not outdated.
+func Outdated(name string, versions []string) bool {
+	current := func(hash string) bool { return builds()[hash].current && Name(hash) == name }
+	return len(versions) > 0 && Name(versions[len(versions)-1]) == name && !slices.ContainsFunc(versions, current)
+}
 
 // Field is a path in a configuration.
 type Field struct {

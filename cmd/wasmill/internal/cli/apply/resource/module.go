@@ -59,6 +59,15 @@ func (s *Setup) builtin(name string) *Module {
 	return s.builtins[name]
 }
 
+// outdated reports whether the cluster replaces a live module by its own build of that plugin once a stage names it.
+func (m *Module) outdated() bool {
+	var hashes []string
+	for _, v := range m.stored {
+		hashes = append(hashes, v.sha256)
+	}
+	return m.plugin == m.Name && transform.OutdatedBuiltin(m.Name, hashes)
+}
+
 // SameModule reports whether two loaded entries declare the same module. Several manifests may do so.
 func SameModule(a, b Resource) bool {
 	first, ok := a.(*Module)

@@ -48,6 +48,9 @@ func (s *Stage) link(ctx context.Context, p *Planning, index int, output string)
 	if err != nil {
 		return err
 	}
+	if s.Version == 0 && m.(*Module).outdated() {
+		m = p.builtin(s.Module)
+	}
 	if s.code = m.(*Module).version(s.Version); s.code == nil {
 		p.Problem(stagePath(index, "module"), "%s", noSuchVersion(ref, s.Version, p.Declared[ref] != nil))
 	}
