@@ -57,6 +57,7 @@ func TestLateRecordsNeverContradictAJoin(t *testing.T) {
 	j.awaitCounts(client.JoinCounts{Matched: 2, Unmatched: 1})
 	j.send("b", event{0, 2000, "", `{"ref":"reported"}`}, event{0, 2000, "", `{"ref":"matched"}`}, event{0, 1000, "", `{"ref":"matched"}`})
 	j.awaitCounts(client.JoinCounts{Matched: 3, Unmatched: 1, Late: 2})
+	wantText(t, cliFailure(t, j.b, "status"), "its results lack 2 late records")
 
 	j.advance(9000)
 	j.awaitCounts(client.JoinCounts{Matched: 3, Unmatched: 3, Late: 2})

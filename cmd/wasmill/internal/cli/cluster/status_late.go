@@ -18,7 +18,14 @@ const lateProblemAge = 24 * time.Hour
 func (h *Health) examineLate(ctx context.Context, c *client.Client, d client.Derivation) {
 	a := d.Account
 	at := slices.IndexFunc(d.Stages, func(s client.Stage) bool { return s.DeadLetterTopic != "" && s.OnError != api.OnErrorDeadLetter })
-	if at < 0 || a == nil || a.Late == 0 || time.Since(a.DeadLettered.LastAt) > lateProblemAge {
+	if at < 0 || a == nil || time.Since(a.DeadLettered.LastAt) > lateProblemAge {
+		return
+	}
+	late := a.Late
+	if a.Join != nil {
+		late += a.Join.Late
+	}
+	if late == 0 {
 		return
 	}
 	topic := d.Stages[at].DeadLetterTopic
@@ -27,7 +34,7 @@ func (h *Health) examineLate(ctx context.Context, c *client.Client, d client.Der
 	}
 	h.Problems = append(h.Problems, problem{
 		What: "derivation", Name: d.Name,
-		Error: fmt.Sprintf("its results lack %s; see the dead-letter topic %s", display.Plural(a.Late, "late record"), topic),
+		Error: fmt.Sprintf("its results lack %s; see the dead-letter topic %s", display.Plural(late, "late record"), topic),
 		Remedy: fmt.Sprintf(`To count such records, raise "grace" and replay the derivation. `+
 			"'wasmill topic purge %s --before latest' deletes the dead letters and ends this problem.", topic),
 	})
