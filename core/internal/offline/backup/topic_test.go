@@ -257,7 +257,9 @@ func TestRestoreTopicKeepsADecidedTransaction(t *testing.T) {
 // derive creates a derivation with one built-in stage, and names it after its output.
 func (s served) derive(t *testing.T, source, output, module, config string) {
 	must(s.PutModule(t.Context(), module, must(plugins.Module(module))(t)))(t)
-	spec := api.DerivationSpec{Topic: source, Output: output, Stages: []api.Stage{{Module: module, Config: []byte(config)}}}
+	spec := api.DerivationSpec{
+		Topic: source, Output: output, IdleTimeoutMS: 1000, Stages: []api.Stage{{Module: module, Config: []byte(config)}},
+	}
 	_, _, err := s.broker.PutDerivation(t.Context(), output, spec, nil)
 	must(0, err)(t)
 }
@@ -295,7 +297,7 @@ func TestAWindowOnARestoredTopicCountsMergedRecords(t *testing.T) {
 	must(s.broker.CreateTopic(ctx, api.TopicSpec{Name: "in", Partitions: 2}))(t)
 	must(s.broker.CreateTopic(ctx, api.TopicSpec{Name: "counts", Partitions: 1}))(t)
 	s.derive(t, "in", "t", "filter", `{"keep":"value.v exists"}`)
-	now := time.Now().UnixMilli()
+	now := time.Now().Add(-time.Hour).UnixMilli()
 	for number := range int32(2) {
 		for minute := range int64(3) {
 			in := record.Record{Key: []byte("k"), Value: []byte(`{"v":1}`), Timestamp: now + minute*time.Minute.Milliseconds()}
@@ -307,7 +309,7 @@ func TestAWindowOnARestoredTopicCountsMergedRecords(t *testing.T) {
 	m := must(r.Create(ctx, s.options))(t).Manifest
 	must(r.RestoreTopic(ctx, m, TopicOptions{Target: broker.NewBackups(s.broker), Topic: "t", As: "u"}))(t)
 
-	s.derive(t, "u", "counts", "aggregate", `{"size":"1m"}`)
+	s.derive(t, "u", "counts", "aggregate", `{"size":"1m","grace":"0s"}`)
 	for _, total := range s.awaitValues(t, "counts", 2) {
 		if !strings.Contains(total, `"count":2`) {
 			t.Errorf("a window has %s, want both records", total)
