@@ -33,7 +33,7 @@ test("discarded records are a problem, and every list shows the account", async 
   await broker.api("PUT", "/v1/topics/orders/pipeline", { stages });
   await broker.api("POST", "/v1/topics/orders/records", { records: [{ value: { total: -1 } }] });
   await expect(page.getByRole("alert")).toContainText([
-    /Derivation checker.*<b>negative<\/b> total.*replay/s,
+    /Derivation checker.*<b>negative<\/b> total.*remove its on_error policy/s,
     /View valid.*negative/s,
     /Pipeline orders.*negative/s,
   ]);

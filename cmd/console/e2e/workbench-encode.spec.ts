@@ -58,8 +58,7 @@ test("a derivation that is made from a pipeline encodes for its own destination"
   const copies = await register(broker, "copies-value", "note");
   for (const topic of ["orders", "copies"])
     await createTopic(broker, topic, 1, { "value.schema.subject": `${topic}-value` });
-  await broker.cli(["module", "push", "--builtin", "redact"]);
-  await broker.cli(["pipeline", "set", "orders", "--stage", 'redact,encode=destination,config={"remove":["card"]}']);
+  await broker.cli(["pipeline", "set", "orders", "--stage", "pass,encode=destination"]);
   await page.goto(broker.ui("/workbench?topic=orders&as=derivation&output=copies"));
   await button(page, "Save as derivation").click();
   await confirm(page);

@@ -50,6 +50,8 @@ test("a join is previewed, created, edited and shown with its inputs", async ({ 
   await expect(row).toContainText("orders, payments → matched");
   await expect(row).toContainText("Join: 2 matched");
   await screenshot(page, "derivations-join");
+  // A join can change only while no record waits in it.
+  await broker.cli(["derive", "replay", "orders-derived", "--from", "latest", "--allow-data-loss"]);
   await row.getByRole("link", { name: "orders-derived", exact: true }).click();
   await expect(page.getByLabel("Join key of input 2")).toHaveValue("value.order_id");
   await page.getByLabel("Within").fill("2m");

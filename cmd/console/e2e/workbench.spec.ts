@@ -226,7 +226,7 @@ test("an edit keeps every other field, and does not overwrite a concurrent chang
 
   await page.goto(broker.ui("/workbench?topic=orders"));
   await page.getByLabel("Replacement").fill("new");
-  await expect(record(page, "0:0").locator("ins")).toHaveText(/"card": "new"/); // an Avro value
+  await expect(record(page, "0:0").locator("ins")).toHaveText([/"card": "new"/, /"a": "\w{64}"/]); // an Avro value
   await stage(page, 0).getByRole("tab", { name: "Options" }).click();
   await expect(page.getByLabel("Dead-letter topic", { exact: true })).toHaveValue("bad");
   await checkAccessibility(page);
