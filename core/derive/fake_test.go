@@ -50,6 +50,7 @@ type fakePartition struct {
 	readError error         // of FetchDurable
 	hold      chan struct{} // what Fetch waits for; nil for nothing
 	held      chan struct{} // gets an element when Fetch waits
+	appended  time.Time     // when all its records were appended; zero for just now
 }
 
 func newPartition(name string) *fakePartition {
@@ -176,6 +177,12 @@ func (p *fakePartition) Inflow() partition.Inflow {
 		}
 	}
 	return in
+}
+
+func (p *fakePartition) AppendedAt(int64) (time.Time, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.appended, nil
 }
 
 func (p *fakePartition) Leads() bool {

@@ -130,7 +130,7 @@ func (t *task) withLane(position partition.Position) []partition.Position {
 
 // observe adds the source records from index first up to end, and their outputs, to the stretch's lane.
 func (s *stretch) observe(result *pipeline.Result, first, end int) {
-	times := streamtime.NewTimes(s.reaches.Lane, s.through.TimeTraits(), s.present())
+	times := streamtime.NewTimes(s.reaches.Lane, s.through.TimeTraits(), s.future.present)
 	times.Observe(s.source, result, first, end, s.ticks())
 	if before := s.reaches.Clock; before != streamtime.ProducerClock && first < end && !s.ticks() {
 		times.Clock = max(before, s.clockOf(times.Lane))
@@ -199,7 +199,9 @@ func (t *task) report() (streamtime.Report, bool) {
 		return r, false
 	}
 	r.Quiet, r.Stalled = t.bulletin.quiet(t.Options, t.meta.Topic, t.number) // first, so that the inflow has what a link had copied by then
-	r.Inflow, r.Lane = t.inflow(), r.Lane.At(t.present())
+	if r.Inflow = t.inflow(); r.Next >= r.Inflow.End {                       // unread records may have been appended before the clock reached an output
+		r.Lane = r.Lane.At(t.present())
+	}
 	switch {
 	case t.meta.Paused:
 		r.Stalled = "paused"

@@ -276,7 +276,6 @@ func (s *stretch) withState(ctx context.Context) (_ context.Context, end func(ke
 	s.state.NoCounters = s.Loader.Image().AgreedVersion() < metadata.InputsVersion
 	s.state.NoOffers = s.finishing() // transform.Outputs.Check then remembers what it has refused
 	table, local := s.table, s.local.Load().copy
-	table.Present = s.present()
 	table.SetLimit(int(local.Share()))
 	return pipeline.WithState(ctx, s.state), func(keep bool) {
 		if !keep {

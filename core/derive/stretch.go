@@ -40,6 +40,7 @@ type stretch struct {
 	reaches laneState        // the task's lane after it
 	answers answers.Recorder // of lookup tables
 	keys    keyHistory       // of the partition, including the records that it has run
+	future  futureCheck
 
 	appendTime bool // the batch at hand has LogAppendTime
 	fed        bool // see isFed
@@ -63,6 +64,7 @@ func (t *task) newStretch(ctx context.Context, through *transform.Pipeline, repe
 	s := &stretch{
 		task: t, begin: t.next.Load(), end: math.MaxInt64, through: through, follows: map[string]bool{}, reaches: t.lane,
 		topics: transform.NewPlanned(stepTopics{t}, through, t.plan, repeats), parts: t.book.openParts(), keys: t.book.keyHistory(),
+		future: futureCheck{task: t},
 	}
 	if repeats {
 		s.repeat()
@@ -138,7 +140,9 @@ func (s *stretch) complete(ctx context.Context, f partition.Fetched) (next int64
 	s.topics.SortRoutesFirst(outputs, s.output.Name)
 	outputs = s.withMark(ctx, slices.DeleteFunc(outputs, func(o transform.Output) bool { return o.Deleted }), next)
 	plan := s.topics.Plan() // it may have got new topics
-	plan.Held = plan.Held || s.reachesFuture()
+	if plan.Held, err = s.mustRepeatHeld(plan.Held); err != nil {
+		return 0, err
+	}
 	if s.state != nil && plan.Encode() != t.planned {
 		// The plan is saved with the position before the stretch, and so is the state. The stretch is then repeated.
 		endState(false)
@@ -172,14 +176,18 @@ func (s *stretch) run(ctx context.Context, f partition.Fetched) (next int64, err
 	x := transform.GetTransformer()
 	defer transform.PutTransformer(x)
 	for batch, err := range record.All(f.Batches) {
-		if err == nil && batch.IsControl() {
+		if err != nil {
+			return 0, err
+		}
+		if s.future.before(batch); batch.IsControl() {
 			next, err = s.applyTick(ctx, x, batch)
-		} else if err == nil {
+		} else {
 			next, err = s.transform(ctx, x, batch)
 		}
 		if err != nil {
 			return 0, err
 		}
+		s.future.after(batch)
 		if next < batch.NextOffset() || next == s.end || s.large() {
 			return next, nil
 		}

@@ -76,14 +76,20 @@ func (t *task) mustHold() bool {
 	return in.Fed
 }
 
-// reachesFuture reports whether a record has moved stream time ahead of the clock, which would make punctual records late. The
-// stretch is then repeated under a held plan: ticks can depend on the clock, because they are stored.
-func (s *stretch) reachesFuture() bool {
+// mustRepeatHeld returns Plan.Held for a stretch that has run. If a timestamp in the future has moved stream time, only ticks may
+// do that from the stretch on: they can depend on the clock, because they are stored. A linked topic takes no ticks, so the error
+// then asks for an internal topic.
+func (s *stretch) mustRepeatHeld(held bool) (bool, error) {
 	image := s.Loader.Image()
-	if s.state == nil || s.finishing() || s.unknown != nil || !s.through.Partitioning().UsesTime || !hasWatermarks(image) || isLinked(image, s.meta.Topic) {
-		return false
+	switch {
+	case held || !s.future.reached || s.finishing() || s.unknown != nil || !s.through.Partitioning().UsesTime || !hasWatermarks(image):
+		return held, nil
+	case !isLinked(image, s.meta.Topic):
+		return true, nil
+	case s.NoteStrays != nil && linkedTime{s.task}.mayRepartition():
+		return false, strayError{metadata.NoteStrays{Fed: true}}
 	}
-	return slices.ContainsFunc(s.stages(), func(stage *state.Stage) bool { return stage.Time() > s.table.Present })
+	return false, nil
 }
 
 // alarm fires when tick must be called again although no record has arrived.

@@ -56,13 +56,13 @@ func SavedOffset(p *Partition, origin string) (next int64, found bool) {
 	return saved.Next, found
 }
 
-// WaitingSince returns when the first record at or after an offset was appended; zero if there is none.
-func WaitingSince(p *Partition, offset int64) (time.Time, error) {
-	if _, entered := p.life.enter(); !entered {
+// AppendedAt returns when the first local record at or after an offset was appended; zero if there is none.
+func (r *reader) AppendedAt(offset int64) (time.Time, error) {
+	if _, entered := r.life.enter(); !entered {
 		return time.Time{}, nil
 	}
-	defer p.life.work.Done()
-	first, err := log.FirstRetained(p.log, max(offset, p.Bounds().LogStart))
+	defer r.life.work.Done()
+	first, err := log.FirstRetained(r.log, max(offset, r.marks.Bounds().LogStart))
 	return first.AppendedAt, err
 }
 

@@ -83,6 +83,20 @@ func TestOutageOfALinkHoldsStreamTime(t *testing.T) {
 	local.awaitValues("counts", `{"start":1000,"end":2000,"count":2}`) // the idle timeout applies again
 }
 
+func TestFutureTimestampOfALinkedTopicClosesNoWindow(t *testing.T) {
+	t.Parallel()
+	source, local := startLinkEnd(t, harness.Options{}), startLinkEnd(t, harness.Options{})
+	source.run("topic", "create", "clicks")
+	local.run("link", "create", "old", "--from", source.Kafka, "--topics", "clicks")
+	local.run("topic", "create", "counts")
+	local.run("derive", "create", "count", "--topic", "clicks", "--output", "counts", "--stage", `aggregate,config={"size":"1s"}`)
+	clicks := kafkaClient(t, source.Broker)
+	for _, at := range []int64{1000, time.Now().Add(50 * time.Minute).UnixMilli(), 1999, 600_000} {
+		produceAt(t, clicks, "clicks", at)
+	}
+	local.awaitValues("counts", `{"start":1000,"end":2000,"count":2}`)
+}
+
 func TestPendingTimerHoldsAnIdleWindow(t *testing.T) {
 	t.Parallel()
 	b := startLinkEnd(t, harness.Options{})

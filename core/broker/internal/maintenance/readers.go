@@ -185,7 +185,7 @@ func (r *Readers) heldSince(t *catalog.TopicState, each reader, p *partition.Par
 	if !t.Meta.Compacted() || t.Config.MaxCompactionLag > 0 && each.kind == kindDerivation { // Deadlines reports the derivation
 		return time.Time{}
 	}
-	since, err := partition.WaitingSince(p, next)
+	since, err := p.AppendedAt(next)
 	if err != nil {
 		r.Logger.Warn("cannot check the lag of a reader", "partition", p.Name(), "kind", each.kind, "name", each.name, "error", err)
 	}

@@ -35,4 +35,7 @@ const maxSkew = 2 * time.Second
 var TestNow = time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // Present returns the time after which a timestamp is in the future. Such a timestamp does not advance stream time.
-func Present() int64 { return time.Now().Add(maxSkew).UnixMilli() }
+func Present() int64 { return PresentAt(time.Now()) }
+
+// PresentAt returns Present as of an earlier moment.
+func PresentAt(moment time.Time) int64 { return moment.Add(maxSkew).UnixMilli() }
