@@ -3,10 +3,13 @@ package link
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
@@ -55,8 +58,21 @@ func (l *Link) askPromotion(ctx context.Context, name, source string) (*queried,
 	return results[name], err
 }
 
-// Successor fails unless the source has the promoted copy of a local topic.
+// leaderChanges are the errors of a source that is electing a leader.
+var leaderChanges = []*kerr.Error{
+	kerr.LeaderNotAvailable, kerr.NotLeaderForPartition, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch, kerr.OffsetNotAvailable,
+}
+
+// Successor fails unless the source has the promoted copy of a local topic. During an election there, the error is retriable.
 func (l *Link) Successor(ctx context.Context, t *metadata.Topic) (*Successor, error) {
+	s, err := l.successor(ctx, t)
+	if cause, _ := errors.AsType[*kerr.Error](err); slices.Contains(leaderChanges, cause) {
+		return nil, errcode.New(errcode.NotLeaderOrFollower, "the source is electing a leader for topic %s; retry: %w", t.Name, cause)
+	}
+	return s, err
+}
+
+func (l *Link) successor(ctx context.Context, t *metadata.Topic) (*Successor, error) {
 	found, err := l.source.describe(ctx, []string{t.Name})
 	if err != nil {
 		return nil, err
