@@ -85,3 +85,8 @@ func (r Read) stopError(offset int64) error {
 		"must correct its stages, or run 'wasmill view skip %[1]s --partition %[3]d --offset %[2]d'", r.Name, offset, r.Partition).
 		With("partition", r.Partition).With("offset", offset)
 }
+
+// IsViewStop reports whether a read has failed because a view cannot process a record. The error may be another broker's.
+func IsViewStop(err *errcode.Error) bool {
+	return err != nil && err.Code == errcode.InvalidRecord && err.Fields["offset"] != nil
+}

@@ -150,7 +150,7 @@ func (c *cursor) readThrough(ctx context.Context, dst []byte, limit int) (partit
 			}
 			return out, nil // what fails behind them is the next fetch's, which begins there
 		}
-		if errcode.Is(err, errcode.InvalidRecord) && out.Next > c.at { // a reader gets this error only at the record itself
+		if transform.IsViewStop(errcode.From(err)) && out.Next > c.at { // a reader gets this error only at the record itself
 			return out, nil
 		}
 		if err != nil {

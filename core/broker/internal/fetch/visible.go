@@ -9,6 +9,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/transform"
 )
 
 const (
@@ -138,7 +139,7 @@ func (s viewSearch) scan(ctx context.Context, at, end, unknown int64, visit func
 		switch p := &resp.Partitions[0]; {
 		case IsOutOfRange(p) && at < p.LogStartOffset: // retention has overtaken the search
 			at = p.LogStartOffset
-		case p.Err != nil && p.Err.Code == errcode.InvalidRecord:
+		case transform.IsViewStop(p.Err):
 			more = visit(partition.Found{Offset: at, Timestamp: unknown})
 			at++
 		case p.Err != nil:
