@@ -93,10 +93,11 @@ var layers = map[string][]string{
 	"wasm/validate":   {"wasm/abi", "wasm/module", "wasm/redpanda"},
 	"wasm/meter":      {"wasm/abi", "wasm/module", "wasm/validate"},
 	"wasm/compile":    {"wasm/abi"},
-	"wasm/engine":     with(leaves, "wasm/abi", "wasm/module", "wasm/redpanda", "wasm/validate", "wasm/meter", "wasm/compile"),
+	"wasm/engine":     with(leaves, "wasm/abi", "wasm/module", "wasm/redpanda", "wasm/validate", "wasm/meter", "wasm/compile", "wasm/timezone"),
 	"wasm/store":      {"raftstore/vfs"},
 	"wasm/pipeline":   with(leaves, "wasm/abi", "wasm/module", "wasm/engine", "wasm/state"),
 	"wasm/state":      nil,
+	"wasm/timezone":   nil,
 	"wasm/javascript": {"wasm/module"},
 	"wasm/wasmtest":   with(leaves, "wasm/abi"),
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	_ "time/tzdata" // the image and Windows have no zone files
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -17,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/recordtext"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/csvjson"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/wasm/timezone"
 )
 
 // csvFlags are the flags of produce --format csv.
@@ -70,7 +70,8 @@ func (f *csvFlags) parse(format string, maxRecord int) (err error) {
 	case f.zone != "" && f.TimestampColumn == "":
 		return errors.New("--time-zone requires --timestamp-column")
 	case f.zone != "":
-		if f.Zone, err = time.LoadLocation(f.zone); err != nil {
+		data, _ := timezone.Data(f.zone)
+		if f.Zone, err = time.LoadLocationFromTZData(f.zone, []byte(data)); err != nil {
 			return fmt.Errorf("--time-zone %q is unknown; use a name such as UTC or Europe/Paris", f.zone)
 		}
 	}
