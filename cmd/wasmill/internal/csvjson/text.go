@@ -3,6 +3,7 @@ package csvjson
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,8 @@ import (
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 )
 
 const (
@@ -24,12 +27,12 @@ const (
 
 // text is the input as UTF-8 with \n line ends. Its start can be read several times.
 type text struct {
-	in       io.Reader
-	encoding string
-	start    []byte // what replays have read
-	err      error  // that ended start
-	maxRow   int
-	left     int // bytes that the current row may still read
+	in      io.Reader
+	decoded bool   // from another encoding than UTF-8, so U+FFFD stands for invalid bytes
+	start   []byte // what replays have read
+	err     error  // that ended start
+	maxRow  int
+	left    int // bytes that the current row may still read
 }
 
 var otherFormats = map[string]string{
@@ -51,47 +54,31 @@ func newText(in io.Reader, label string, maxRow int) (*text, error) {
 			return nil, fmt.Errorf("the input is %s", what)
 		}
 	}
-	e, err := encodingOf(string(first), label)
-	if err != nil {
-		return nil, err
-	}
-	t := &text{in: buffered, maxRow: maxRow}
-	if t.encoding, _ = htmlindex.Name(e); e != unicode.UTF8 { // its decoder would hide invalid bytes
-		t.in = e.NewDecoder().Reader(buffered)
-	}
-	t.in = transform.NewReader(t.in, &lineEnds{})
-	return t, nil
-}
-
-func encodingOf(first, label string) (encoding.Encoding, error) {
-	switch {
-	case strings.HasPrefix(first, byteOrderMark):
-		label = "utf-8"
-	case strings.HasPrefix(first, "\xff\xfe"), label == "" && strings.IndexByte(first, 0) == 1:
-		label = "utf-16le"
-	case strings.HasPrefix(first, "\xfe\xff"), label == "" && strings.IndexByte(first, 0) == 0:
-		label = "utf-16be"
-	case label == "":
-		label = "utf-8"
-	}
-	e, err := htmlindex.Get(label)
+	e, err := htmlindex.Get(cmp.Or(label, "utf-8"))
 	if err != nil || e == encoding.Replacement {
 		return nil, fmt.Errorf("unknown --encoding %q; use a name such as windows-1252 or shift_jis", label)
 	}
-	return e, nil
+	var decoder transform.Transformer = transform.Nop // that of UTF-8 would hide invalid bytes
+	if e != unicode.UTF8 {
+		decoder = e.NewDecoder()
+	}
+	return &text{
+		in:      transform.NewReader(textfile.NewDecodingReader(buffered, decoder), &lineEnds{}),
+		decoded: e != unicode.UTF8 || len(first) > 0 && first[0] >= 0xfe,
+		maxRow:  maxRow,
+	}, nil
 }
 
 // check finds signs of a wrong encoding.
 func (t *text) check(cells []string, line int) error {
 	if slices.ContainsFunc(cells, func(cell string) bool { return strings.IndexByte(cell, 0) >= 0 }) {
-		return fmt.Errorf("line %d contains a NUL character; remove it, or set --encoding if the file is UTF-16", line)
+		return fmt.Errorf("line %d contains a NUL character; remove it, or set --encoding to utf-16le or utf-16be if the file is UTF-16", line)
 	}
 	invalid := func(cell string) bool {
-		return !utf8.ValidString(cell) || t.encoding != "utf-8" && strings.ContainsRune(cell, utf8.RuneError)
+		return !utf8.ValidString(cell) || t.decoded && strings.ContainsRune(cell, utf8.RuneError)
 	}
 	if slices.ContainsFunc(cells, invalid) {
-		return fmt.Errorf("line %d is not valid %s text; set --encoding, such as windows-1252, or save the file as UTF-8",
-			line, t.encoding)
+		return fmt.Errorf("line %d is not valid text; set --encoding, such as windows-1252, or save the file as UTF-8", line)
 	}
 	return nil
 }

@@ -4,7 +4,6 @@ package textfile
 
 import (
 	"bufio"
-	"bytes"
 	"io"
 	"os"
 	"unicode/utf8"
@@ -14,13 +13,16 @@ import (
 )
 
 // NewReader returns the text of r.
-func NewReader(r io.Reader) io.Reader {
-	return transform.NewReader(bufio.NewReaderSize(r, 64<<10), &decoder{Transformer: unicode.BOMOverride(transform.Nop)})
+func NewReader(r io.Reader) io.Reader { return NewDecodingReader(r, transform.Nop) }
+
+// NewDecodingReader is NewReader for text that needs the decoder unmarked if it has no byte order mark.
+func NewDecodingReader(r io.Reader, unmarked transform.Transformer) io.Reader {
+	return transform.NewReader(bufio.NewReaderSize(r, 64<<10), &decoder{Transformer: unicode.BOMOverride(unmarked), unmarked: unmarked})
 }
 
 // Decode returns the text in data.
 func Decode(data []byte) []byte {
-	text, _ := io.ReadAll(NewReader(bytes.NewReader(data))) // invalid UTF-16 becomes U+FFFD, so nothing fails
+	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), data) // invalid UTF-16 becomes U+FFFD, so nothing fails
 	return text
 }
 
@@ -33,12 +35,13 @@ func Read(name string) ([]byte, error) {
 // decoder keeps a short first line of a pipe from waiting for the three bytes that BOMOverride examines.
 type decoder struct {
 	transform.Transformer
-	begun bool
+	unmarked transform.Transformer
+	begun    bool
 }
 
 func (d *decoder) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
 	if !d.begun && len(src) > 0 && src[0] < utf8.RuneSelf {
-		d.Transformer = transform.Nop
+		d.Transformer = d.unmarked
 	}
 	d.begun = true
 	return d.Transformer.Transform(dst, src, atEOF)
