@@ -24,6 +24,7 @@ func TestPII(t *testing.T) {
 		`{"a":"pay 4111 1111-1111 1111, thanks to +49 (0)171 1234567 or (555) 123-4567"}`, `{"a":"pay [card], thanks to [phone] or [phone]"}`,
 		`{"a":"from 10.0.0.1 to 2001:db8::1: ok"}`, `{"a":"from [ip] to [ip]: ok"}`,
 		`{"at":1766077200000,"time":"2026-01-31T12:30:45.123Z","version":"1.2.3","std":"std::net"}`, "kept",
+		`{"version":"1:1.2.4.1-16"}`, "kept", `{"line":"1:10.2.4.1"}`, `{"line":"1:[ip]"}`,
 		`{"a":"b"}`, "kept", ``, "kept", `{"a":"@"}`, "kept", `root@localhost`, "kept")
 }
 

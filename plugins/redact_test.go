@@ -52,6 +52,16 @@ func TestRedactHashesAsOthersDo(t *testing.T) {
 		`{"mail":"ann\u0040x.org"}`, `{"mail":`+hash+`}`)
 }
 
+func TestRedactHashesEqualNumbersAlike(t *testing.T) {
+	g := load(t, "redact", `{"hash":["id"],"key":"0123456789abcdef"}`)
+	hash := func(id string) string { return fates(g.Run(record.Record{Value: []byte(`{"id":` + id + `}`)}))[0] }
+	for id, same := range map[string]bool{`"7"`: true, `7.0`: true, `0.7e1`: true, `"7.0"`: false, `70`: false} {
+		if got := hash(id); got == hash(`7`) != same {
+			t.Errorf("%s becomes %s, and 7 becomes %s", id, got, hash(`7`))
+		}
+	}
+}
+
 func TestRedactWhatIsNotJSON(t *testing.T) {
 	becomes(t, load(t, "redact", `{"mask":["a"],"on_invalid":"drop"}`), `{`, "dropped")
 	becomes(t, load(t, "redact", `{"mask":["a"],"on_invalid":"keep"}`), `{`, "kept")

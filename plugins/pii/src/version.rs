@@ -8,7 +8,8 @@ use std::ops::Range;
 /// Whether the numbers in a range, which form a valid address, are a version.
 #[inline(never)]
 pub fn is_meant(text: &[u8], at: Range<usize>, address: Ipv4Addr, context: &Context) -> bool {
-    let label = context.label(text, at.start);
+    let has_epoch = matches!(text[..at.start], [b'0'..=b'9', b':'] | [.., b' ' | b'=', b'0'..=b'9', b':']); // as in 1:2.3.4.5
+    let label = context.label(text, at.start - if has_epoch { 2 } else { 0 });
     if label == Label::Version {
         return true;
     }

@@ -1,7 +1,7 @@
 //! Removes, masks or hashes fields of JSON values. All other bytes of a value stay as they are.
 
 use hmac::{Hmac, KeyInit, Mac};
-use json::{binary_reason, is_binary, is_framed, quote, text, CODE_NOT_JSON};
+use json::{binary_reason, is_binary, is_framed, plain_text, quote, text, CODE_NOT_JSON};
 use json::{Field, Fields, Found, Invalid, MatchCounters, OnInvalid, Settings};
 use sha2::Sha256;
 use wasmill::{NewValue, Output, Record, Transform};
@@ -137,7 +137,7 @@ impl Rules {
     #[inline(never)]
     fn hash(&mut self, old: &[u8]) -> &[u8] {
         let mut hash = self.hash.clone();
-        hash.update(&text(old));
+        hash.update(&plain_text(old).0);
         self.computed.clear();
         self.computed.push(b'"');
         for byte in hash.finalize().into_bytes() {
