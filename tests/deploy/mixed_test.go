@@ -79,6 +79,8 @@ var features = []feature{
 	{19, "sink create mirror --topic in --kafka SOURCE --remote-topic copy --keep-partitions --ignore-schemas --paused", ""},
 	{20, "queue set reminders --topic in --due-header deliver-at", ""},
 	{20, "cluster maintenance enable 1 --wait", ""},
+	{1, "produce in --partition 0", "{}\n"},
+	{21, "view skip masked --partition 0 --offset 0", ""},
 }
 
 // mixedCluster is three brokers whose releases a test changes.
