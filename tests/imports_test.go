@@ -47,6 +47,7 @@ var layers = map[string][]string{
 	"raftstore/vfs":                       nil,
 	"core/record":                         {"core/errcode"},
 	"core/api":                            {"core/errcode"},
+	"core/health":                         {"core/api", "core/errcode"},
 	"core/recordjson":                     {"core/errcode", "core/record"},
 	"core/internal":                       {"core/errcode"},
 	"core/internal/transforms/account":    {"core/api", "wasm/pipeline"},
@@ -118,7 +119,7 @@ var layers = map[string][]string{
 	"core/consumergroup":                      {"core/errcode", "core/immutable"},
 	"core/coordinator":                        with(leaves, "core/consumergroup", "core/statelog"),
 	"core/reassign":                           {"core/errcode", "core/metadata", "core/placement", "core/replica"},
-	"core/broker":                             with(belowBroker, "plugins", "core/internal/link", "core/internal/objectstore", "core/internal/anchor"),
+	"core/broker":                             with(belowBroker, "plugins", "core/health", "core/internal/link", "core/internal/objectstore", "core/internal/anchor"),
 	"core/httpapi":                            with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "core/dispatch", "core/queue", "plugins", "wasm/javascript"),
 	"core/telemetry":                          with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/transform", "core/derive", "core/broker", "core/httpapi"),
 

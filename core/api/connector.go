@@ -43,10 +43,12 @@ type ConnectorInfo struct {
 	// Problems that do not stop it, such as records that were deleted before it read them.
 	Warnings []string `json:"warnings,omitempty"`
 	// The principal that stored the current version. The connector runs with its permissions.
-	Creator string   `json:"creator"`
-	Reads   []string `json:"reads,omitempty"`   // Topics and views.
-	Writes  []string `json:"writes,omitempty"`  // Topics.
-	Secrets []string `json:"secrets,omitempty"` // Names of secrets.
+	Creator string `json:"creator"`
+	// The creator was deleted or lacks a permission, so the connector cannot run until someone stores it again.
+	CreatorDenied bool     `json:"creator_denied,omitempty"`
+	Reads         []string `json:"reads,omitempty"`   // Topics and views.
+	Writes        []string `json:"writes,omitempty"`  // Topics.
+	Secrets       []string `json:"secrets,omitempty"` // Names of secrets.
 	// Brokers that did not report, and whose work the description lacks.
 	Unreachable []string  `json:"unreachable_brokers,omitempty"`
 	CreatedAt   time.Time `json:"created_at"`

@@ -35,7 +35,7 @@ func shapes() []any {
 		&ConnectorList{}, &ConnectorChange{}, &KafkaConnection{},
 		&SinkSpec{}, &SinkStatus{}, &SourceSpec{}, &SourceStatus{}, &WebhookReceipt{},
 		&Identity{}, &AccessQuery{}, &AccessDecision{}, &UserSpec{}, &UserList{}, &TokenSpec{}, &TokenList{}, &ACLList{},
-		&RoleList{}, &SecretSpec{}, &SecretList{}, &QuotaList{},
+		&RoleList{}, &SecretSpec{}, &SecretList{}, &QuotaList{}, &ProblemList{},
 	}
 }
 

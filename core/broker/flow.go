@@ -36,10 +36,14 @@ func (f Flow) Check(ctx context.Context) (*api.Flow, error) {
 	if err != nil {
 		return nil, err
 	}
+	described.Problems = f.mistakes(ctx)
+	return described, nil
+}
+
+func (f Flow) mistakes(ctx context.Context) []api.FlowProblem {
 	ctx, tab := f.Broker.quotas.Open(ctx)
 	defer tab.ChargeFuel()
-	described.Problems = f.Broker.checker.Problems(ctx)
-	return described, nil
+	return f.Broker.checker.Problems(ctx)
 }
 
 // graph returns the newest image, its graph with the queues, and why those are missing if they are.

@@ -41,7 +41,7 @@ func routes(o Options, b Broker) []*wire.Route {
 		recordRoutes(o, b, renderer), transactionRoutes(b), deadLetterRoutes(full), groupRoutes(b, renderer), queueRoutes(b),
 		topicRoutes(b), moduleRoutes(o, b), transformRoutes(b), stateRoutes(full), clusterRoutes(o, b), backupRoutes(full),
 		securityRoutes(b), schemaRoutes(full), rollbackRoutes(full), tableRoutes(full), connectorRoutes(full),
-		webhookRoutes(o, full), lifecycleRoutes(full), discardRoutes(full), deploymentRoutes(full),
+		webhookRoutes(o, full), lifecycleRoutes(full), discardRoutes(full), deploymentRoutes(full), problemRoutes(full),
 	))
 }
 
@@ -280,6 +280,11 @@ func clusterRoutes(o Options, b Broker) []*wire.Route {
 		{Method: get, Pattern: "/metrics", Handle: operations.Metrics, Always: true},
 		{Method: get, Pattern: "/openapi.json", Handle: operations.OpenAPI, Always: true, Public: true},
 	}
+}
+
+func problemRoutes(b *broker.Broker) []*wire.Route {
+	h := admin.Problems{Broker: broker.Problems{Broker: b}}
+	return onlyIf(b != nil, []*wire.Route{{Method: get, Pattern: "/v1/problems", Handle: h.List, Query: true}})
 }
 
 func backupRoutes(b *broker.Broker) []*wire.Route {

@@ -90,7 +90,7 @@ var routeRules = map[string][2]string{
 
 	"POST /v1/stream-time/advance": {admins},
 
-	"GET /v1/flow": {everybody}, "GET /v1/tables": {everybody}, "GET /v1/tables/x": {withRoles},
+	"GET /v1/flow": {everybody}, "GET /v1/problems": {everybody}, "GET /v1/tables": {everybody}, "GET /v1/tables/x": {withRoles},
 	"GET /v1/topics/x/copies": {withRoles},
 	"GET /v1/tables/x/row":    {consumers, "?key=k"},
 

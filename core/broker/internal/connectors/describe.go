@@ -173,7 +173,9 @@ func (s *Service) info(c *metadata.Connector, all []report) api.ConnectorInfo {
 		LastError: worst.Error.Text, LastErrorAt: worst.Error.At, Creator: c.Creator.Principal,
 		Reads: c.Reads, Writes: c.Writes, Secrets: c.Secrets, CreatedAt: c.CreatedAt, UpdatedAt: c.UpdatedAt,
 	}
-	switch denial := s.Rules.CheckCreator(c); {
+	denial := s.Rules.CheckCreator(c)
+	info.CreatorDenied = denial != nil
+	switch {
 	case c.Halted != "":
 		info.State, info.LastError, info.LastErrorAt = api.ConnectorHalted, c.Halted, time.Time{}
 		if worst.Error.Text == c.Halted { // the broker that halted it remembers when

@@ -629,6 +629,8 @@ export interface Connector {
   warnings?: string[];
   /** The principal that stored the current version. The connector runs with its permissions. */
   creator: string;
+  /** The creator was deleted or lacks a permission, so the connector cannot run until someone stores it again. */
+  creator_denied?: boolean;
   /** Topics and views. */
   reads?: string[];
   /** Topics. */
@@ -1771,6 +1773,20 @@ export interface PluginList {
   plugins: Plugin[];
 }
 
+/** ProblemAction is a request that can end a problem. skip: give up the record. dead_letter: skip the record, and keep it in a topic. acknowledge: accept a loss. take_over: store a connector again as the caller, and resume it. maintenance: put a broker into maintenance mode. */
+export type ProblemAction = "resume" | "skip" | "dead_letter" | "acknowledge" | "take_over" | "maintenance";
+
+/** ProblemCondition is the effect of a problem on its resource. failing: it recovers when the cause is gone. paused: a derivation has paused itself. halted: the cluster has paused a connector. stopped: a view stops its readers at a record. discarding: records were lost. warning: it still works. unknown: the broker could not check some resources. */
+export type ProblemCondition = "failing" | "paused" | "halted" | "stopped" | "discarding" | "warning" | "unknown";
+
+/** ProblemKind is the type of resource that has a problem. */
+export type ProblemKind = "cluster" | "broker" | "topic" | "partition" | "tier_store" | "derivation" | "view" | "pipeline" | "table" | "queue" | "link" | "sink" | "source";
+
+/** ProblemList is the response to GET /v1/problems. */
+export interface ProblemList {
+  problems: ResourceProblem[];
+}
+
 /** ProduceResult is the outcome of every record of a produce request. Indexes count the request's records from 0. */
 export interface ProduceResult {
   topic: string;
@@ -2020,6 +2036,32 @@ export interface ReplayedLetter {
   written?: ReplayedCopy[];
   /** The stage at which the dead letter resumed; absent for 0. */
   from_stage?: number;
+}
+
+/** ResourceProblem is something that needs an operator's attention. */
+export interface ResourceProblem {
+  kind: ProblemKind;
+  /** The resource. A pipeline has the name of its topic, and a partition is TOPIC/NUMBER. */
+  name: string;
+  /** The affected part of the resource, such as "partition 1". */
+  part?: string;
+  /** The topic or view that a transform or sink reads, or that a partition belongs to. */
+  topic?: string;
+  condition: ProblemCondition;
+  /** It can quote a record, a module or a remote system. */
+  cause: string;
+  /** Absent if the cause includes it, or none is known. */
+  remedy?: string;
+  /** When the problem began, if that is known. */
+  since?: string;
+  /** When it last affected a record, if that is known. */
+  last_at?: string;
+  /** The record that it last affected. Its topic is present only for a derivation with several inputs. */
+  record?: RecordPosition;
+  /** The requests that can end the problem. Each needs alter on the resource or, for a broker, on the cluster. */
+  actions?: ProblemAction[];
+  /** Of the resource, for the If-Match header of an action. */
+  version?: number;
 }
 
 /** RestoreCompletion ends a TopicRestore, provided that each partition ends at the given offset. */

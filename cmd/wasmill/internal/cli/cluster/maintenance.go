@@ -172,6 +172,8 @@ func maintenanceProgress(b client.Broker) string {
 	}
 }
 
+const maxListedTopics = 10
+
 // someTopics joins the first of a sorted list of names.
 func someTopics(names []string) string {
 	if more := len(names) - maxListedTopics; more > 0 {

@@ -5,17 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
-	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/cmdline"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/health"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -54,17 +52,6 @@ type brokerHealth struct {
 	Maintenance   bool   `json:"maintenance,omitempty"`
 }
 
-// problem is something that does not work as it should.
-type problem struct {
-	What  string `json:"what"` // broker, partition, derivation ...
-	Name  string `json:"name"`
-	Error string `json:"error"`
-	// Remedy is separate from Error where Error ends with text that a module wrote.
-	Remedy string `json:"remedy,omitempty"`
-	// Since is when the problem began, if that is known.
-	Since time.Time `json:"since,omitzero"`
-}
-
 func (a commands) statusCommand() *cobra.Command {
 	var skipTransforms bool
 	cmd := &cobra.Command{
@@ -99,28 +86,56 @@ A certificate is a problem from 14 days before its expiry, or in the last quarte
 	return cmd
 }
 
-// examine asks for everything that can be unwell.
+// examine asks for the summary of the cluster and for its problems.
 func examine(ctx context.Context, c *client.Client, skipTransforms bool) (*Health, error) {
 	cluster, err := c.Cluster(ctx)
 	if err != nil {
 		return nil, err
 	}
-	h := &Health{Server: c.Server(), Version: cluster.Version, Problems: []problem{}, FormatVersion: cluster.FormatVersion, cluster: cluster}
-	h.examineBrokers(cluster)
-	h.examineErasures(cluster.Brokers)
-	h.examineSplitTopics(cluster.Brokers)
-	if err := c.Ready(ctx); err != nil {
-		h.add("broker", h.Server, err.Error())
+	h := &Health{
+		Server: c.Server(), Version: cluster.Version, FormatVersion: cluster.FormatVersion,
+		UnderReplicatedTopics: cluster.UnderReplicatedTopics, cluster: cluster,
 	}
-	if err := h.examineAccess(ctx, c); err != nil {
+	for _, b := range cluster.Brokers {
+		h.addBroker(b)
+	}
+	if err := h.addAccess(ctx, c); err != nil {
 		return nil, err
 	}
-	if err := h.examineTopics(ctx, c); err != nil {
+	if err := h.addTotals(ctx, c); err != nil {
 		return nil, err
 	}
-	// A partition with damage in old records is still serving, so its topic does not report it.
-	if len(cluster.Brokers) == 1 && !slices.ContainsFunc(h.Problems, func(p problem) bool { return p.What == "partition" }) {
-		h.examineReplicas(cluster.Brokers[0])
+	if skipTransforms {
+		return h, h.addProblems(ctx, c, health.ClusterKinds...)
+	}
+	if err := h.addLinks(ctx, c); err != nil {
+		return nil, err
+	}
+	return h, h.addProblems(ctx, c)
+}
+
+func (h *Health) addBroker(b client.Broker) {
+	if b.MetadataVersion > 0 {
+		h.Brokers = append(h.Brokers, brokerHealth{b.ID, b.Version, b.DiskFreeBytes, b.MetadataLagMS, b.Maintenance})
+	}
+	h.ExpiringCertificates = append(h.ExpiringCertificates, expiringCertificates(b)...)
+	if b.HTTP == h.Server || len(h.cluster.Brokers) == 1 {
+		h.StartedAt = b.StartedAt
+	}
+}
+
+// addTotals sums the topics and the derivations.
+func (h *Health) addTotals(ctx context.Context, c *client.Client) error {
+	topics, err := c.Topics(ctx)
+	if err != nil {
+		return err
+	}
+	for _, t := range topics {
+		h.Topics++
+		h.Partitions += int64(t.Partitions)
+		h.Records += t.Records
+		h.SizeBytes += t.SizeBytes
+		h.RemoteBytes += t.RemoteBytes
 	}
 	derivations, err := c.Derivations(ctx)
 	for _, d := range derivations {
@@ -129,90 +144,7 @@ func examine(ctx context.Context, c *client.Client, skipTransforms bool) (*Healt
 			h.Lag += p.Lag
 		}
 	}
-	if err != nil || skipTransforms {
-		return h, err
-	}
-	if err := h.examineTransforms(ctx, c, derivations); err != nil {
-		return h, err
-	}
-	h.examineQueues(ctx, c)
-	h.examineReaders(cluster.Brokers)
-	return h, h.examineConnectors(ctx, c)
-}
-
-// examineBrokers looks for brokers that are gone, and for what the cluster lacks without them.
-func (h *Health) examineBrokers(c *client.Cluster) {
-	behind := 0
-	for _, b := range c.Brokers {
-		behind += b.Behind
-		if b.State == api.BrokerUnreachable && b.HTTP == "" {
-			h.add("broker", b.ID, "it has not connected to the cluster yet")
-		} else if b.State == api.BrokerUnreachable {
-			h.add("broker", b.ID, whyUnreachable(b))
-		}
-		if len(c.Brokers) > 1 { // topics show the state of leaders alone
-			h.examineReplicas(b)
-		}
-		h.examineCondition(b)
-		h.ExpiringCertificates = append(h.ExpiringCertificates, h.examineCertificates(b)...)
-		if b.HTTP == h.Server || len(c.Brokers) == 1 {
-			h.StartedAt = b.StartedAt
-		}
-	}
-	alone := len(c.Brokers) == 1 // then each partition reports its own problem
-	if c.Leader == "" && !alone {
-		h.add("cluster", c.ClusterID, "a majority of the voting brokers must be available to change topics, modules and pipelines")
-	}
-	if c.Leaderless > 0 && !alone {
-		h.add("cluster", c.ClusterID, display.Plural(int64(c.Leaderless), "partition")+" without a leader: no writes until a majority of the replicas are available")
-	}
-	for _, text := range obstacles(c) {
-		h.add("cluster", c.ClusterID, text)
-	}
-	if behind > 0 {
-		h.add("cluster", c.ClusterID, display.Plural(int64(behind), "partition")+" with fewer replicas than configured")
-	}
-	h.UnderReplicatedTopics = c.UnderReplicatedTopics
-	for _, name := range c.UnderReplicatedTopics[:min(len(c.UnderReplicatedTopics), maxListedTopics)] {
-		remedy := "wasmill topic describe " + name
-		if alone {
-			remedy = "add brokers, or run wasmill topic alter " + name + " --replication 1"
-		}
-		h.add("topic", name, "too few copies are in sync: "+remedy)
-	}
-	if more := len(c.UnderReplicatedTopics) - maxListedTopics; more > 0 {
-		h.add("cluster", c.ClusterID, display.Plural(int64(more), "more topic")+" with too few copies: wasmill status --json")
-	}
-}
-
-const maxListedTopics = 10
-
-func (h *Health) examineReplicas(b client.Broker) {
-	if b.Failing > 0 {
-		h.add("broker", b.ID, display.Plural(int64(b.Failing), "replica")+" damaged or stopped: see the broker's log")
-	}
-}
-
-// examineCondition looks at the disk and the metadata of a broker.
-func (h *Health) examineCondition(b client.Broker) {
-	if b.MetadataVersion > 0 {
-		h.Brokers = append(h.Brokers, brokerHealth{b.ID, b.Version, b.DiskFreeBytes, b.MetadataLagMS, b.Maintenance})
-	}
-	if b.DiskProblem == api.DiskFull {
-		h.add("broker", b.ID, "its disk is full: free space, delete topics or lower their retention")
-	} else if b.DiskProblem != "" {
-		h.add("broker", b.ID, "its disk is "+b.DiskProblem+": see the broker's log")
-	}
-	if b.TierError != "" {
-		h.add("tier store", "broker "+b.ID, b.TierError)
-	}
-	if b.Fenced {
-		h.add("broker", b.ID, fmt.Sprintf(
-			"it is fenced and refuses writes: its metadata was last confirmed %d s ago; check its network and disk",
-			b.MetadataLagMS/1000))
-	} else if b.CatchingUp > 0 {
-		h.add("broker", b.ID, display.Plural(int64(b.CatchingUp), "replica")+" catching up: do not stop another broker yet")
-	}
+	return err
 }
 
 // showBrokers prints the free space and the metadata lag of each broker.
@@ -230,55 +162,6 @@ func (h *Health) showBrokers(w io.Writer) {
 	if len(lags) > 1 || len(lags) == 1 && h.Brokers[0].MetadataLagMS > 0 {
 		fmt.Fprintf(w, "Metadata     lag of %s\n", strings.Join(lags, ", "))
 	}
-}
-
-func (h *Health) add(what, name, err string) {
-	h.Problems = append(h.Problems, problem{What: what, Name: name, Error: err})
-}
-
-func (h *Health) reports(err string) bool {
-	return slices.ContainsFunc(h.cluster.Brokers, func(b client.Broker) bool { return b.TierError == err })
-}
-
-func (h *Health) examineTopics(ctx context.Context, c *client.Client) error {
-	topics, err := c.Topics(ctx)
-	if err != nil {
-		return err
-	}
-	for _, t := range topics {
-		h.Topics++
-		h.Partitions += int64(t.Partitions)
-		h.Records += t.Records
-		h.SizeBytes += t.SizeBytes
-		h.RemoteBytes += t.RemoteBytes
-		if t.RetentionSuspended {
-			h.add("topic", t.Name, "its retention is suspended, because a group, queue, derivation or sink has not read expired records that a link copied; "+
-				"let it catch up, delete it, or change the retention")
-		}
-		if t.Restoring != "" {
-			h.add("topic", t.Name, "its restore is unfinished; if wasmill restore was interrupted, repeat it or delete the topic")
-		}
-		if t.Failing == 0 && t.TierFailing == 0 {
-			continue
-		}
-		whole, err := c.Topic(ctx, t.Name)
-		if client.IsCode(err, errcode.UnknownTopicOrPartition) {
-			continue // it was deleted meanwhile
-		}
-		if err != nil {
-			return err
-		}
-		for _, p := range whole.State {
-			if p.Error != "" {
-				h.add("partition", fmt.Sprintf("%s/%d", t.Name, p.Partition), display.PartitionState(p))
-			}
-		}
-		// One failure of the store affects all partitions alike.
-		if i := slices.IndexFunc(whole.State, func(p client.PartitionState) bool { return p.Tier.Error != "" && !h.reports(p.Tier.Error) }); i >= 0 {
-			h.add("tier store", fmt.Sprintf("%s/%d", t.Name, whole.State[i].Partition), whole.State[i].Tier.Error)
-		}
-	}
-	return nil
 }
 
 func (a commands) showHealth(w io.Writer, h *Health) error {
@@ -300,20 +183,5 @@ func (a commands) showHealth(w io.Writer, h *Health) error {
 	h.showAccess(w)
 	h.showBrokers(w)
 	showExpiring(w, h.ExpiringCertificates)
-	if len(h.Problems) == 0 {
-		_, err := fmt.Fprintln(w, "Problems     none")
-		return err
-	}
-	fmt.Fprintln(w)
-	t := display.NewTable(table.Row{"problem with", "name", "error"})
-	for _, p := range h.Problems {
-		t.AppendRow(table.Row{p.What, p.Name, display.Plain(p.Error)})
-		if !p.Since.IsZero() {
-			t.AppendRow(table.Row{"", "", "Since " + display.When(p.Since) + "."})
-		}
-		if p.Remedy != "" {
-			t.AppendRow(table.Row{"", "", p.Remedy})
-		}
-	}
-	return display.Render(w, t)
+	return showProblems(w, h.Problems)
 }

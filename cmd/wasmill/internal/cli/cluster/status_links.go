@@ -1,12 +1,14 @@
 package cluster
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/core/api"
+	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
 type linkHealth struct {
@@ -16,10 +18,17 @@ type linkHealth struct {
 	Lag    int64              `json:"lag"` // as last seen; -1 if it is unknown for a partition
 }
 
-// addLink notes the progress of a connector if it is a link.
+func (h *Health) addLinks(ctx context.Context, c *client.Client) error {
+	links, err := ifServed(client.AnyConnectors{Client: c, Kind: api.KindLink}.List)(ctx)
+	for _, link := range links {
+		h.addLink(link)
+	}
+	return err
+}
+
 func (h *Health) addLink(c api.AnyConnector) {
 	var status api.LinkStatus
-	if c.Kind != api.KindLink || c.Status == nil || json.Unmarshal(*c.Status, &status) != nil {
+	if c.Status == nil || json.Unmarshal(*c.Status, &status) != nil {
 		return
 	}
 	l := linkHealth{c.Name, c.State, len(status.Topics), status.Lag}

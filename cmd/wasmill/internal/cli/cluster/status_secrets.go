@@ -12,8 +12,8 @@ import (
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
-// examineAccess notes the authentication mode of the broker that is asked.
-func (h *Health) examineAccess(ctx context.Context, c *client.Client) error {
+// addAccess notes the authentication mode of the broker that is asked.
+func (h *Health) addAccess(ctx context.Context, c *client.Client) error {
 	who, err := client.NewSecurity(c).WhoAmI(ctx)
 	if client.IsCode(err, errcode.NotFound) { // the broker predates authentication
 		return nil
@@ -22,7 +22,7 @@ func (h *Health) examineAccess(ctx context.Context, c *client.Client) error {
 		return err
 	}
 	h.Auth = who.Mode
-	return h.examineSecrets(ctx, c)
+	return h.addSecrets(ctx, c)
 }
 
 func (h *Health) showAccess(w io.Writer) {
@@ -32,9 +32,8 @@ func (h *Health) showAccess(w io.Writer) {
 	h.showSecrets(w)
 }
 
-// examineSecrets notes how secrets are stored, unless the cluster has neither keys nor authentication. Only a broker that
-// cannot decrypt a secret is a problem, so the status succeeds during a rolling restart that adds a key.
-func (h *Health) examineSecrets(ctx context.Context, c *client.Client) error {
+// addSecrets notes how secrets are stored, unless the cluster has neither keys nor authentication.
+func (h *Health) addSecrets(ctx context.Context, c *client.Client) error {
 	e, err := client.NewSecurity(c).SecretEncryption(ctx)
 	if client.IsCode(err, errcode.NotFound) { // the broker predates secrets
 		return nil
@@ -46,16 +45,6 @@ func (h *Health) examineSecrets(ctx context.Context, c *client.Client) error {
 		return nil
 	}
 	h.Secrets = e
-	for _, b := range e.Brokers {
-		if len(b.MissingKeyIDs) > 0 {
-			h.Problems = append(h.Problems, problem{
-				What: "broker", Name: b.ID,
-				Error: "it cannot decrypt secrets without key " + strings.Join(b.MissingKeyIDs, " and ") +
-					", so their stages and connectors do not run there",
-				Remedy: "Restart it with the key. If the key is lost, give all brokers a new key and set the secrets again.",
-			})
-		}
-	}
 	return nil
 }
 

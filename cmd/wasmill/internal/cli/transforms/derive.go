@@ -16,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/completion"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/core/health"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -281,7 +282,7 @@ func derivationState(d client.Derivation) (lag int64, state string) {
 	if d.PauseReason != "" {
 		return lag, pauseState(&d)
 	}
-	if state = cmp.Or(state, pauseState(&d), FailingStage(d.Failures)); state == "" && d.Account != nil {
+	if state = cmp.Or(state, pauseState(&d), health.FailingStage(d.Failures)); state == "" && d.Account != nil {
 		state = display.Plain(d.Account.Problem)
 	}
 	return lag, display.OrOK(state)

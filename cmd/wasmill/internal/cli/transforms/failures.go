@@ -50,13 +50,3 @@ func (a commands) statTable(w io.Writer, stats []client.StageStats) error {
 	}
 	return display.Render(w, t)
 }
-
-// FailingStage says which stage fails on everything that it gets; "" when none does.
-func FailingStage(failures []client.StageFailures) string {
-	for _, f := range failures {
-		if f.BreakerOpen {
-			return fmt.Sprintf("stage %d (%s) fails on all records: %s", f.Stage, f.Module, f.LastError)
-		}
-	}
-	return ""
-}

@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/completion"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/core/health"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -129,7 +130,7 @@ func (a commands) showView(v *client.View) error {
 	return a.Output(v, func(w io.Writer) error {
 		fmt.Fprintf(w, "View     %s\nTopic    %s\nVersion  %d\nUpdated  %s\n\n", v.Name, v.Topic, v.Version, display.When(v.UpdatedAt))
 		if v.Stop != nil {
-			fmt.Fprintf(w, "Its %s\n\n", DescribeStop(v.Stop))
+			fmt.Fprintf(w, "Its %s\n\n", display.Plain(health.DescribeStop(v.Stop)))
 		}
 		if len(v.Skips) > 0 {
 			fmt.Fprintf(w, "It skips %s.\n\n", display.Plural(int64(len(v.Skips)), "record"))

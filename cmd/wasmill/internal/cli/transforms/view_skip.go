@@ -42,12 +42,3 @@ fails on it or rejects it. 'wasmill status' names the partition and offset. The 
 	cmd.Flags().Int64Var(&skip.Offset, "offset", 0, "offset of the record")
 	return cmd
 }
-
-// DescribeStop returns one line on the record at which a view stops its readers.
-func DescribeStop(s *api.ViewStop) string {
-	text := fmt.Sprintf("readers stop at offset %d of partition %d", s.Offset, s.Partition)
-	if reason := lastReason(client.RecordOutcome{LastStage: s.Stage, LastReason: s.Reason}); reason != "" {
-		text += ": " + reason
-	}
-	return text
-}

@@ -1,8 +1,9 @@
-package cluster
+package health
 
 import (
 	"cmp"
-	"slices"
+	"context"
+	"fmt"
 	"strings"
 
 	"github.com/wasmill/wasmill/core/api"
@@ -24,11 +25,11 @@ var erasureCauses = map[string]struct{ text, remedy string }{
 	},
 }
 
-// examineErasures adds one problem for each topic and cause, however many brokers report it.
-func (h *Health) examineErasures(brokers []api.Broker) {
+// checkErasures adds one problem for each topic and cause, however many brokers report it.
+func (r *report) checkErasures(ctx context.Context, s Source) error {
 	var order []api.OverdueErasure // without times
 	reporters, earliest := map[api.OverdueErasure][]string{}, map[api.OverdueErasure]api.OverdueErasure{}
-	for _, b := range brokers {
+	for _, b := range brokersOf(ctx, s) {
 		for _, e := range b.OverdueErasures {
 			key := api.OverdueErasure{Topic: e.Topic, Derivation: e.Derivation, Cause: e.Cause}
 			if reporters[key] == nil {
@@ -41,30 +42,35 @@ func (h *Health) examineErasures(brokers []api.Broker) {
 		}
 	}
 	for _, key := range order {
-		cause := erasureCauses[key.Cause]
-		p := problem{
-			What: "topic", Name: key.Topic, Remedy: cause.remedy, Since: earliest[key].Since,
-			Error: "erasure is overdue on broker " + strings.Join(reporters[key], ", ") + ": " + cmp.Or(cause.text, key.Cause),
-		}
+		known := erasureCauses[key.Cause]
+		p, cause := ofTopic(key.Topic), "erasure is overdue on broker "+strings.Join(reporters[key], ", ")+": "+cmp.Or(known.text, key.Cause)
 		if key.Derivation != "" {
-			p.What, p.Name, p.Error = "derivation", key.Derivation, "in its topic "+key.Topic+", "+p.Error
+			p, cause = problem{Kind: api.ProblemOfDerivation, Name: key.Derivation}, "in its topic "+key.Topic+", "+cause
 		}
-		h.Problems = append(h.Problems, p)
+		p.Since = earliest[key].Since
+		r.warn(p, cause, known.remedy)
 	}
+	return nil
 }
 
-// examineSplitTopics adds the compacted topics whose added partitions would now be refused.
-func (h *Health) examineSplitTopics(brokers []api.Broker) {
-	var names []string
-	for _, b := range brokers {
-		names = append(names, b.SplitTopics...)
+// checkReaders adds the problems of each lagging reader and topic once, however many brokers report them.
+func (r *report) checkReaders(ctx context.Context, s Source) error {
+	var readers []api.LaggingReader
+	for _, b := range brokersOf(ctx, s) {
+		for _, reader := range b.LaggingReaders {
+			readers = reader.AddTo(readers)
+		}
 	}
-	slices.Sort(names)
-	for _, name := range slices.Compact(names) {
-		h.Problems = append(h.Problems, problem{
-			What: "topic", Name: name,
-			Error:  "it is compacted and holds records from before an addition of partitions, which later records and tombstones can miss",
-			Remedy: "Write its rows again and purge the older records, or derive a compacted topic with another partition count.",
-		})
+	for _, reader := range readers {
+		p := problem{Kind: api.ProblemKind(reader.Kind), Name: reader.Name, Topic: reader.Topic}
+		if reader.Missed > 0 {
+			r.warn(p, fmt.Sprintf("it is paused, and retention or a purge has deleted %s of topic %s that it has not read",
+				plural(reader.Missed, "record"), reader.Topic), "Resume it, or raise the topic's retention, to prevent further losses.")
+		}
+		if !reader.HeldSince.IsZero() {
+			p.Since = reader.HeldSince
+			r.warn(p, "it holds back the compaction of topic "+reader.Topic+", which grows and keeps its tombstones", "Let it catch up, or delete it.")
+		}
 	}
+	return nil
 }
