@@ -1,5 +1,5 @@
 import { checkAccessibility, expect, screenshot, test, type Broker } from "./fixtures";
-import { button, dialog, rows, stat } from "./ops";
+import { button, dialog, rows, stat, submit } from "./ops";
 
 const script = `export function transform(record, out) {
   if (record.json().total < 0) throw new Error("<b>negative</b> total");
@@ -33,7 +33,7 @@ test("discarded records are a problem, and every list shows the account", async 
   await broker.api("PUT", "/v1/topics/orders/pipeline", { stages });
   await broker.api("POST", "/v1/topics/orders/records", { records: [{ value: { total: -1 } }] });
   await expect(page.getByRole("alert")).toContainText([
-    /Derivation checker.*<b>negative<\/b> total.*remove its on_error policy/s,
+    /Derivation checker.*<b>negative<\/b> total.*remove on_error=drop/s,
     /View valid.*negative/s,
     /Pipeline orders.*negative/s,
   ]);
@@ -83,9 +83,9 @@ test("a derivation that paused itself shows the reason and can be resumed", asyn
   await expect(button(page, "Resume derivation checker")).toBeHidden();
 
   // The purge has deleted two records that the derivation had not read.
-  await expect(page.getByRole("alert")).toContainText(/2 records were discarded.*Raise the source's retention/s);
+  await expect(page.getByRole("alert")).toContainText(/2 records were discarded.*Raise the retention of the source/s);
   await page.goto(broker.ui("/topics/orders"));
-  await button(page, "Pause checker").click();
-  await button(page, "Resume checker").click();
+  await button(page, "Accept the loss of derivation checker").click();
+  await submit(page, "Accept");
   await expect(rows(page, "Transforms")).toContainText([/Active.*2 stored, 2 missed/s]);
 });

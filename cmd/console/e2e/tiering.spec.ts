@@ -2,9 +2,13 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkAccessibility, expect, screenshot, test } from "./fixtures";
+import { stat } from "./ops";
 import { createTopic } from "./records";
 
-test("a tiered topic shows its remote size and the errors of the store", async ({ page, startBroker }) => {
+test("a tiered topic shows its remote size and the errors of the store, also on the overview", async ({
+  page,
+  startBroker,
+}) => {
   const directory = mkdtempSync(join(tmpdir(), "wasmill-tier-"));
   const store = join(directory, "store");
   const broker = await startBroker({ args: ["--tier-store", store, "--maintain-every", "100ms"] });
@@ -26,6 +30,13 @@ test("a tiered topic shows its remote size and the errors of the store", async (
   await expect(partitions).toContainText("not a directory");
   await checkAccessibility(page);
   await screenshot(page, "topic-tiered");
+
+  await page.goto(broker.ui("/"));
+  await expect(stat(page, "Health")).toHaveText("Degraded");
+  await expect(page.getByRole("alert").filter({ hasText: /Tier store history.*not a directory/ })).toBeVisible();
+  rmSync(store);
+  renameSync(`${store}.moved`, store);
+  await expect(stat(page, "Health")).toHaveText("Healthy", { timeout: 120_000 });
   await broker.kill();
   rmSync(directory, { recursive: true });
 });

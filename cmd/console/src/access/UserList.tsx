@@ -17,6 +17,7 @@ import {
 } from "../ui";
 import { DialogButton, useDenied } from "./DialogButton";
 import { LogModeNotice, RequiresAuthentication } from "./AuthenticationMode";
+import { CreatedConnectors } from "./CreatedConnectors";
 import { Tokens } from "./Tokens";
 
 /** Creates a user, or changes the password of the given one. */
@@ -142,6 +143,7 @@ function UsersAndTokens() {
           onClose={() => setDeleting(undefined)}
         >
           <p>This also deletes the user's tokens, ACLs and quota.</p>
+          <CreatedConnectors user={deleting} />
         </ConfirmDialog>
       )}
     </>

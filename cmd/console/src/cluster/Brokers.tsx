@@ -1,6 +1,7 @@
 import { useState } from "react";
 import { Link } from "wouter";
 import { path, request, useAction, useApi, type Broker, type Cluster, type LaggingReplica, type Move } from "../api";
+import { clusterKinds, useProblems } from "../problems/useProblems";
 import {
   Badge,
   Button,
@@ -9,6 +10,7 @@ import {
   formatBytes,
   FormDialog,
   Loaded,
+  Notice,
   PageHeader,
   plural,
   Table,
@@ -17,6 +19,7 @@ import {
 } from "../ui";
 import { BrokerTable } from "./BrokerTable";
 import { ClusterSummary } from "./ClusterSummary";
+import { MaintenanceButton } from "./MaintenanceButton";
 
 function transferColumns<Row extends Move | LaggingReplica>(...middle: Column<Row>[]): Column<Row>[] {
   return [
@@ -63,7 +66,7 @@ function Replicas({ cluster }: { cluster: Cluster }) {
       )}
       {moves.length > 0 && (
         <>
-          <h2>Moves in progress</h2>
+          <h2>Unfinished moves</h2>
           <Table
             label="Moves"
             rows={moves}
@@ -73,6 +76,19 @@ function Replicas({ cluster }: { cluster: Cluster }) {
         </>
       )}
     </>
+  );
+}
+
+/** What is unavailable while a broker in maintenance mode is stopped. */
+function Dependents({ broker: { id, maintenance_status: status } }: { broker: Broker }) {
+  const topics = status?.dependent_topics ?? [];
+  if (!status?.metadata_depends && topics.length === 0) return null;
+  return (
+    <Notice tone="warning">
+      {status?.metadata_depends
+        ? `The metadata has no majority without broker ${id}, so stopping it now stops all writes.`
+        : `Partitions of ${topics.join(", ")} are unavailable while broker ${id} is stopped.`}
+    </Notice>
   );
 }
 
@@ -87,6 +103,7 @@ async function rebalance(): Promise<void> {
 
 export default function Brokers() {
   const query = useApi<Cluster>("/v1/cluster", { refresh: 2000 });
+  const problems = useProblems(clusterKinds);
   const [draining, setDrainTarget] = useState<Broker>();
   const [rebalancing, setRebalancing] = useState(false);
   const undrain = useAction((broker: Broker) => setDraining(broker, false));
@@ -97,9 +114,12 @@ export default function Brokers() {
         Undrain
       </Button>
     ) : (
-      <Button small aria-label={`Drain broker ${broker.id}`} onClick={() => setDrainTarget(broker)}>
-        Drain
-      </Button>
+      <>
+        <MaintenanceButton id={broker.id} active={broker.maintenance} />{" "}
+        <Button small aria-label={`Drain broker ${broker.id}`} onClick={() => setDrainTarget(broker)}>
+          Drain
+        </Button>
+      </>
     );
   return (
     <>
@@ -112,8 +132,11 @@ export default function Brokers() {
       <Loaded query={query}>
         {(cluster) => (
           <>
-            <ClusterSummary cluster={cluster} outdated={query.isError} />
+            <ClusterSummary cluster={cluster} outdated={query.isError} problems={problems} />
             <BrokerTable brokers={cluster.brokers} action={several ? action : undefined} />
+            {cluster.brokers.map((broker) => (
+              <Dependents key={broker.id} broker={broker} />
+            ))}
             <Replicas cluster={cluster} />
           </>
         )}
@@ -126,7 +149,10 @@ export default function Brokers() {
           onSubmit={() => setDraining(draining, true)}
           onClose={() => setDrainTarget(undefined)}
         >
-          <p>All replicas on this broker move to the other brokers. Topics stay available.</p>
+          <p>
+            All replicas on this broker move to the other brokers. For a restart or a repair, use maintenance mode
+            instead.
+          </p>
         </ConfirmDialog>
       )}
       {rebalancing && (

@@ -1,24 +1,32 @@
-import type { Cluster } from "../api";
+import type { UseQueryResult } from "@tanstack/react-query";
+import { errorMessage, type Cluster, type ResourceProblem } from "../api";
+import { ProblemNotices } from "../problems/ProblemNotices";
 import { formatInt, Notice, plural, Stat, Stats } from "../ui";
-import { problems, underReplicated } from "./health";
+import { underReplicated } from "./health";
 
 interface Props {
   cluster: Cluster;
   outdated: boolean;
-  /** The health of the transforms, on a page that checks them. */
-  transforms?: "Healthy" | "Degraded" | "Checking" | "Unknown";
+  problems: UseQueryResult<ResourceProblem[]>;
 }
 
-export function ClusterSummary({ cluster, outdated, transforms = "Healthy" }: Props) {
-  const found = problems(cluster);
-  const health = outdated ? "Unknown" : found.length > 0 ? "Degraded" : transforms;
+function healthOf({ outdated, problems: { data, error } }: Props): string {
+  if (outdated || error) return "Unknown";
+  if (!data) return "Checking";
+  if (data.some(({ condition }) => condition !== "unknown")) return "Degraded";
+  return data.length > 0 ? "Unknown" : "Healthy";
+}
+
+/** The cluster's figures and problems. */
+export function ClusterSummary(props: Props) {
+  const { cluster, outdated, problems } = props;
+  const health = healthOf(props);
   const serving = cluster.brokers.filter((broker) => broker.state === "serving").length;
   const behind = underReplicated(cluster);
   const held = cluster.brokers.some((broker) => broker.held_format_version);
   const releases = new Set(cluster.brokers.map((broker) => broker.version).filter(Boolean));
   return (
     <>
-      {found.length > 0 && <Notice tone="warning">{found.join(" ")}</Notice>}
       <Stats>
         <Stat
           label="Health"
@@ -43,6 +51,10 @@ export function ClusterSummary({ cluster, outdated, transforms = "Healthy" }: Pr
           hint={held ? "Held until the upgrade is finalized" : plural(releases.size, "release")}
         />
       </Stats>
+      {problems.error && !outdated && (
+        <Notice tone="neutral">The problems could not be checked: {errorMessage(problems.error)}</Notice>
+      )}
+      <ProblemNotices problems={problems.data ?? []} />
     </>
   );
 }

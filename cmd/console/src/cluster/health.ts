@@ -1,5 +1,5 @@
 import type { Broker, Cluster } from "../api";
-import { plural, type Tone } from "../ui";
+import type { Tone } from "../ui";
 
 export interface Status {
   label: string;
@@ -24,18 +24,4 @@ export function brokerStatus(broker: Broker): Status {
 
 export function underReplicated(cluster: Cluster): number {
   return cluster.brokers.reduce((sum, broker) => sum + Number(broker.under_replicated), 0);
-}
-
-/** Everything that needs an operator's attention. Empty for a healthy cluster. */
-export function problems(cluster: Cluster): string[] {
-  const found = [];
-  if (!cluster.metadata_leader) found.push("The metadata has no leader.");
-  for (const broker of cluster.brokers) {
-    const { label, tone } = brokerStatus(broker);
-    if (tone === "danger") found.push(`Broker ${broker.id}: ${label.toLowerCase()}.`);
-  }
-  const [leaderless, behind] = [cluster.leaderless_partitions, underReplicated(cluster)];
-  if (leaderless > 0) found.push(`${plural(leaderless, "partition")} without a leader.`);
-  if (behind > 0) found.push(`${plural(behind, "under-replicated partition")}.`);
-  return found;
 }

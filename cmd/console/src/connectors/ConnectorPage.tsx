@@ -2,6 +2,7 @@ import { Trash2 } from "lucide-react";
 import { Link, useLocation } from "wouter";
 import { DialogButton } from "../access/DialogButton";
 import { path, request, useApi, type ConnectorKind } from "../api";
+import { ResourceProblems } from "../problems/ProblemNotices";
 import { TopicLink } from "../topics/links";
 import {
   Badge,
@@ -16,12 +17,12 @@ import {
   toast,
   useParam,
 } from "../ui";
-import { ConnectorNotices, ConnectorState, PauseButton } from "./ConnectorState";
+import { ConnectorState, PauseButton } from "./ConnectorState";
 import { LinkDetails } from "./LinkDetails";
 import { PromoteButton } from "./Promote";
 import { SinkDetails } from "./SinkDetails";
 import { SourceDetails } from "./SourceDetails";
-import { connectorLabels, connectorURL, faultOf } from "./summary";
+import { connectorLabels, connectorURL, faultOf, isStopped } from "./summary";
 import type { Connector } from "./types";
 
 const losses: Record<ConnectorKind, string> = {
@@ -90,7 +91,11 @@ function Details({ connector }: { connector: Connector }) {
     facts.push(["Past error", `${formatTime(connector.last_error_at)}: ${last_error}`]);
   return (
     <>
-      <ConnectorNotices connector={connector} />
+      <ResourceProblems
+        kind={connector.kind}
+        name={connector.name}
+        omit={isStopped(connector) ? ["resume", "take_over"] : []}
+      />
       {unreachable && (
         <Notice tone="warning">The figures omit the brokers that did not respond: {unreachable.join(", ")}.</Notice>
       )}

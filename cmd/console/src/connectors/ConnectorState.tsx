@@ -1,10 +1,9 @@
 import { Pause, Play } from "lucide-react";
-import { Link } from "wouter";
 import { useDenied } from "../access/DialogButton";
 import { errorMessage, request, useAction } from "../api";
-import { Badge, Button, Notice, toast, When, type Tone } from "../ui";
-import { SkipButton } from "./SkipButton";
-import { connectorHref, connectorLabels, connectorURL, faultOf, isStopped } from "./summary";
+import { Badge, Button, toast, type Tone } from "../ui";
+import { connectorURL, faultOf, isStopped } from "./summary";
+import { TakeOverButton } from "./TakeOverButton";
 import type { Connector } from "./types";
 import "./connectors.css";
 
@@ -25,7 +24,7 @@ export function ConnectorState({ connector }: { connector: Connector }) {
 }
 
 /** Pauses a connector that runs, and resumes one that does not. */
-export function PauseButton({ connector, small }: { connector: Connector; small?: boolean }) {
+export function PauseButton({ connector }: { connector: Connector }) {
   const { kind, name } = connector;
   const stopped = isStopped(connector);
   const denied = useDenied(["alter", kind, name]);
@@ -33,10 +32,10 @@ export function PauseButton({ connector, small }: { connector: Connector; small?
     (paused: boolean) => request(connectorURL(connector), { method: "PATCH", json: { paused } }),
     (_, paused) => toast(`${paused ? "Paused" : "Resumed"} ${kind} ${name}.`),
   );
+  if (stopped && connector.creator_denied) return <TakeOverButton kind={kind} name={name} />;
   const action = stopped ? "Resume" : "Pause";
   return (
     <Button
-      small={small}
       busy={change.isPending}
       disabled={denied}
       title={denied ? `Requires alter permission on ${kind} ${name}` : undefined}
@@ -45,49 +44,5 @@ export function PauseButton({ connector, small }: { connector: Connector; small?
     >
       {stopped ? <Play /> : <Pause />} {action}
     </Button>
-  );
-}
-
-/** The fault and the warnings of a connector. On other pages than its own, they link to it. */
-export function ConnectorNotices({ connector, linked }: { connector: Connector; linked?: boolean }) {
-  const { kind, name, state, warnings = [] } = connector;
-  const fault = faultOf(connector);
-  const subject = linked && (
-    <>
-      <Link href={connectorHref(connector)}>
-        {connectorLabels[kind]} {name}
-      </Link>
-      :{" "}
-    </>
-  );
-  return (
-    <>
-      {fault && (
-        <Notice tone="danger">
-          <div className="row">
-            <div className="grow connector-message">
-              {subject}
-              {fault}
-              <div className="small">
-                <When label="Since" time={connector.problem_since} />
-                {state === "halted"
-                  ? `The cluster has paused the ${kind}. Fix the cause, then resume it.`
-                  : `The ${kind} recovers when the cause is gone.`}
-              </div>
-            </div>
-            <SkipButton connector={connector} />
-            {linked && state === "halted" && <PauseButton small connector={connector} />}
-          </div>
-        </Notice>
-      )}
-      {warnings.map((warning, n) => (
-        <Notice key={n} tone="warning">
-          <div className="connector-message">
-            {subject}
-            {warning}
-          </div>
-        </Notice>
-      ))}
-    </>
   );
 }

@@ -17,8 +17,6 @@ export function faultOf({ state, last_error }: Connector): string | undefined {
   return state === "failing" || state === "halted" ? (last_error ?? `The connector is ${state}.`) : undefined;
 }
 
-export const needsAttention = (connector: Connector) => Boolean(faultOf(connector) ?? connector.warnings?.length);
-
 export interface Summary {
   /** The other system; empty if the user may not see the settings. */
   remote: string;

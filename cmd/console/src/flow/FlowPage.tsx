@@ -3,12 +3,9 @@ import { useMemo, useState } from "react";
 import { Link, useLocation } from "wouter";
 import { path, queryClient } from "../api";
 import { IncompleteNotice } from "../cluster/IncompleteNotice";
-import { PauseButton } from "../connectors/ConnectorState";
-import { SkipButton } from "../connectors/SkipButton";
+import { ProblemDetails } from "../problems/ProblemNotices";
 import { TableList } from "../tables/TableList";
 import { AccountSummary } from "../topics/Account";
-import { recordHref } from "../topics/links";
-import { PauseActions } from "../topics/PauseActions";
 import { NameInput } from "../topics/TopicInput";
 import {
   Button,
@@ -22,7 +19,6 @@ import {
   plural,
   Table,
   useSearchParam,
-  When,
   type Column,
 } from "../ui";
 import { Diagram } from "./Diagram";
@@ -78,7 +74,6 @@ const sourceColumn: Column<FlowNode> = {
 function Failures({ nodes, rates }: { nodes: FlowNode[]; rates: Map<string, number> }) {
   const rows = nodes.filter((node) => node.problem ?? node.failed);
   if (rows.length === 0) return null;
-  const message = (node: FlowNode) => node.problem?.message ?? node.lastError;
   return (
     <>
       <h2>Failures</h2>
@@ -90,24 +85,8 @@ function Failures({ nodes, rates }: { nodes: FlowNode[]; rates: Map<string, numb
           sourceColumn,
           {
             header: "Last error",
-            cell: (node) => (
-              <div className="row">
-                <div className="grow account-reason">
-                  {message(node)}
-                  <div className="small muted">
-                    <When label="Since" time={node.problem?.since} />
-                    {node.derivation && node.problem?.record && (
-                      <Link className="flow-record" href={recordHref(node.derivation.topic, node.problem.record)}>
-                        Open the record
-                      </Link>
-                    )}
-                  </div>
-                </div>
-                {node.problem?.state === "Paused" && node.derivation && <PauseActions derivation={node.derivation} />}
-                {node.connector && <SkipButton connector={node.connector} />}
-                {node.connector?.state === "halted" && <PauseButton small connector={node.connector} />}
-              </div>
-            ),
+            cell: ({ problem, lastError }) =>
+              problem ? <ProblemDetails problem={problem} /> : <div className="account-reason">{lastError}</div>,
           },
           { header: "Failed records", cell: (node) => formatInt(node.failed), numeric: true, width: "140px" },
           { header: "Rate", cell: (node) => formatRate(rates.get(failureKey(node.id))), numeric: true, width: "100px" },

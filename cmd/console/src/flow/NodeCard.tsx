@@ -16,6 +16,8 @@ import type { ReactNode } from "react";
 import { Link } from "wouter";
 import { path } from "../api";
 import { connectorHref } from "../connectors/summary";
+import { toneOf } from "../problems/ProblemNotices";
+import { labelOf } from "../problems/resources";
 import { TableState } from "../tables/TableState";
 import { workbenchHref } from "../topics/links";
 import { Badge, formatCompact, formatInt, formatRate } from "../ui";
@@ -48,8 +50,8 @@ function Health({ node, failing }: { node: FlowNode; failing: boolean }) {
   return (
     <>
       {problem && (
-        <Badge tone="danger" title={problem.message}>
-          {problem.state}
+        <Badge tone={toneOf(problem)} title={problem.cause}>
+          {labelOf(problem.condition)}
         </Badge>
       )}
       {table && table.state !== "ready" && !problem && <TableState table={table} />}

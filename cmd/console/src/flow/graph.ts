@@ -7,13 +7,13 @@ import type {
   Group,
   Pipeline,
   Queue,
+  ResourceProblem,
   Table as LookupTable,
   Topic,
   View,
 } from "../api";
-import { faultOf, summarize as summarizeConnector } from "../connectors/summary";
+import { summarize as summarizeConnector } from "../connectors/summary";
 import type { Connector } from "../connectors/types";
-import type { Problem } from "../topics/problems";
 import { sum } from "../topics/sum";
 import { activeChains, summarize } from "../topics/summary";
 import type { Chain } from "../topics/types";
@@ -36,9 +36,8 @@ export interface FlowNode {
   failed?: bigint;
   /** Lag, or the backlog of a queue. */
   lag?: bigint;
-  /** A condition that needs attention now. */
-  problem?: Problem;
-  derivation?: Derivation;
+  /** The first of its problems. */
+  problem?: ResourceProblem;
   account?: Account;
   paused?: boolean;
   /** The most recent error of a stage. */
@@ -49,7 +48,6 @@ export interface FlowNode {
   deadLetters?: boolean;
   /** Stages read the topic by key. */
   table?: LookupTable;
-  connector?: Connector;
 }
 
 export interface FlowEdge {
@@ -85,6 +83,7 @@ export interface Resources {
   queues: Queue[];
   tables: LookupTable[];
   connectors: Connector[];
+  problems: ResourceProblem[];
 }
 
 export const nodeID = (kind: NodeKind, name: string) => `${kind}:${name}`;
@@ -99,6 +98,7 @@ export function buildGraph(resources: Resources): Graph {
   for (const queue of resources.queues) builder.queue(queue);
   for (const table of resources.tables) builder.table(table);
   for (const connector of resources.connectors) builder.connector(connector);
+  for (const problem of resources.problems) builder.problem(problem);
   for (const edge of resources.edges) builder.edge(edge);
   for (const group of resources.groups) builder.group(group);
   for (const pipeline of resources.pipelines) {
@@ -121,12 +121,10 @@ class Builder {
   private readonly routes = new Map<string, FlowEdge[]>();
 
   topic(topic: Topic) {
-    const partitions = topic.failing_partitions ?? 0;
     this.add("topic", topic.name, {
       detail: plural(topic.partitions, "partition"),
       counter: BigInt(topic.records),
       epoch: String(topic.id),
-      problem: partitions > 0 ? failing(plural(partitions, "failing partition")) : undefined,
     });
     if (topic.pipeline_version) {
       // The topic list reveals the pipeline, even if its details are not loaded.
@@ -164,7 +162,6 @@ class Builder {
     this.add("queue", queue.queue, {
       detail: `${formatInt(backlog.leased)} leased`,
       lag: BigInt(backlog.total),
-      problem: backlog.dead > 0 ? failing(`${plural(backlog.dead, "dead record")} not yet dead-lettered`) : undefined,
     });
   }
 
@@ -174,21 +171,25 @@ class Builder {
     node.table = table;
     node.detail = plural(table.keys, "key");
     node.lag = BigInt(table.lag);
-    if (table.state === "failed" || table.state === "over_quota")
-      node.problem ??= failing(table.error ?? "The table is unavailable.");
   }
 
   connector(connector: Connector) {
     const { remote, lag, records } = summarizeConnector(connector);
     this.add(connector.kind, connector.name, {
-      connector,
       detail: remote,
       counter: records === undefined ? undefined : BigInt(records),
       epoch: String(connector.id),
       lag: lag === undefined ? undefined : BigInt(lag),
       paused: connector.state === "paused",
-      problem: connectorProblem(connector),
     });
+  }
+
+  /** A problem of a partition, a table or the tier store belongs to its topic. */
+  problem(problem: ResourceProblem) {
+    const { kind, name, topic } = problem;
+    const inTopic = kind === "partition" || kind === "table" || kind === "tier_store";
+    const node = this.nodes.get(inTopic ? `topic:${topic ?? ""}` : `${kind}:${name}`);
+    if (node) node.problem ??= problem;
   }
 
   edge({ from, to, kind }: ServedEdge) {
@@ -246,25 +247,10 @@ class Builder {
 
 const edgeID = (from: string, to: string, kind: EdgeKind) => JSON.stringify([from, to, kind]);
 
-const failing = (message: string): Problem => ({ state: "Failing", message });
-
-function connectorProblem(connector: Connector): Problem | undefined {
-  const fault = faultOf(connector);
-  if (fault)
-    return {
-      state: connector.state === "halted" ? "Halted" : "Failing",
-      message: fault,
-      since: connector.problem_since,
-    };
-  return connector.warnings?.length ? { state: "Warning", message: connector.warnings.join(" ") } : undefined;
-}
-
 function describe(transform: Pipeline | View | Derivation) {
   const { modules, received, ...health } = summarize(transform);
-  const derivation = "progress" in transform ? transform : undefined;
   return {
     ...health,
-    derivation,
     detail: modules,
     counter: received,
     source: transform.topic,

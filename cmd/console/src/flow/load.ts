@@ -7,6 +7,7 @@ import {
   type Group,
   type Pipeline,
   type Queue,
+  type ResourceProblem,
   type Table as LookupTable,
   type View,
 } from "../api";
@@ -63,7 +64,7 @@ async function addPipelines(loader: Loader, resources: Resources, focus: string)
 export async function loadFlow(focus: string, previous: Snapshot | undefined, signal: AbortSignal): Promise<Snapshot> {
   const start = performance.now();
   const loader = new Loader(signal, new Set(previous?.forbidden));
-  const [{ topics }, { edges }, views, derivations, groups, queues, tables, connectors] = await Promise.all([
+  const [{ topics }, { edges }, views, derivations, groups, queues, tables, connectors, problems] = await Promise.all([
     request<Pick<Resources, "topics">>("/v1/topics", { signal }),
     request<Pick<Resources, "edges">>("/v1/flow", { signal }),
     loader.list<View>("views"),
@@ -72,6 +73,7 @@ export async function loadFlow(focus: string, previous: Snapshot | undefined, si
     loader.list<Queue>("queues"),
     loader.list<LookupTable>("tables"),
     loader.list<Connector>("connectors"),
+    loader.list<ResourceProblem>("problems"),
   ]);
   const resources: Resources = {
     edges,
@@ -81,6 +83,7 @@ export async function loadFlow(focus: string, previous: Snapshot | undefined, si
     queues,
     tables,
     connectors,
+    problems,
     groups: await describeGroups(loader, groups),
     pipelines: [],
   };

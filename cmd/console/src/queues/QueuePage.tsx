@@ -3,6 +3,7 @@ import { useLocation } from "wouter";
 import { DialogButton } from "../access/DialogButton";
 import { path, request, useApi, type Queue, type QueuePartition } from "../api";
 import { IncompleteNotice } from "../cluster/IncompleteNotice";
+import { ResourceProblems } from "../problems/ProblemNotices";
 import { TopicLink } from "../topics/links";
 import {
   Card,
@@ -86,7 +87,7 @@ export default function QueuePage() {
                 This queue belongs to the share group {queue.share_group}. Use Kafka's tools to change it.
               </Notice>
             )}
-            {queue.problem && <Notice tone="warning">{queue.problem}</Notice>}
+            <ResourceProblems kind="queue" name={name} />
             {queue.deleted_jobs && (
               <Notice tone="warning">
                 Retention or a purge has deleted {plural(queue.deleted_jobs, "unfinished job")}.

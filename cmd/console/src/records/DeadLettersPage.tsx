@@ -5,7 +5,7 @@ import { path, useApi, type Derivation, type Pipeline, type QueueList, type Topi
 import type { SinkConnector } from "../connectors/types";
 import { sourcesOf } from "../topics/sources";
 import { Button, Field, Loading, TopicHeader, useParam, useSearchParam } from "../ui";
-import { findFormerDeadLetterTopics } from "./former";
+import { findLetterTopics } from "./letterTopics";
 import { RecordBrowser } from "./RecordBrowser";
 import { ReplayDialog, type ReplayTarget } from "./ReplayDialog";
 
@@ -16,7 +16,7 @@ function useConfiguredTopics(topic: string): string[] | undefined {
   const derivations = useApi<{ derivations: Derivation[] }>("/v1/derivations", once);
   const queues = useApi<QueueList>("/v1/queues", once);
   const sinks = useApi<{ sinks: SinkConnector[] }>("/v1/sinks", once);
-  if (![pipeline, derivations, queues, sinks].every((query) => query.isFetched)) return undefined;
+  if (![pipeline, derivations, queues, sinks].every((query) => query.isFetchedAfterMount)) return undefined;
   const writers = [
     ...(pipeline.data?.stages ?? []),
     ...(pipeline.data?.candidate?.stages ?? []),
@@ -27,20 +27,16 @@ function useConfiguredTopics(topic: string): string[] | undefined {
   return [...new Set(writers.flatMap((writer) => writer.dead_letter_topic || []))];
 }
 
-/** The configured dead-letter topics or, if there are none, the former ones. Undefined while loading. */
+/** The dead-letter topics, first those that hold letters. Undefined while loading. */
 function useDeadLetterTopics(topic: string, all: Topic[] | undefined): string[] | undefined {
   const configured = useConfiguredTopics(topic);
-  const former = useQuery({
-    queryKey: ["former dead-letter topics", topic],
-    queryFn: ({ signal }) => findFormerDeadLetterTopics(topic, all ?? [], signal),
-    enabled: configured?.length === 0 && all !== undefined,
-    staleTime: "static",
+  return useQuery({
+    queryKey: ["dead-letter topics", topic],
+    queryFn: ({ signal }) => findLetterTopics(topic, configured ?? [], all ?? [], signal),
+    enabled: configured !== undefined && all !== undefined,
+    staleTime: "static", // a later change of the stages must not close the list
     gcTime: 0,
-  });
-  const [shown, setShown] = useState(false); // a later change of the stages must not close the list
-  const topics = configured?.length === 0 ? former.data : configured;
-  if (topics && !shown) setShown(true);
-  return topics ?? (shown ? [] : undefined);
+  }).data;
 }
 
 /** Lists the dead letters that came from a topic, or those that are stored in it. */
@@ -91,7 +87,7 @@ function DeadLetters({ topic, destinations, all }: { topic: string; destinations
 export default function DeadLettersPage() {
   const topic = useParam("topic");
   const listed = useApi<{ topics: Topic[] }>("/v1/topics", { refresh: false });
-  const all = listed.isFetched
+  const all = listed.isFetchedAfterMount
     ? (listed.data?.topics ?? []).filter((t) => !t.view_of && !t.name.startsWith("__"))
     : undefined;
   const destinations = useDeadLetterTopics(topic, all);

@@ -1,6 +1,6 @@
 import { useApi, type Derivation, type Pipeline, type View } from "../api";
+import { ResourceProblems } from "../problems/ProblemNotices";
 import { AccountSummary } from "./Account";
-import { ProblemNotices } from "./ProblemNotices";
 
 /** The problems and the account of the pipeline, view or derivation at url. The caller reports if it cannot be read. */
 export function TransformHealth({ url }: { url: string }) {
@@ -10,7 +10,7 @@ export function TransformHealth({ url }: { url: string }) {
   const name = "name" in transform ? transform.name : transform.topic;
   return (
     <>
-      <ProblemNotices kind={kind} name={name} transform={transform} />
+      <ResourceProblems kind={kind} name={name} />
       {transform.account && (
         <div className="account-line">
           <span className="muted">Outcomes</span>

@@ -1,7 +1,10 @@
 import { Database, Pause, Play, Trash2 } from "lucide-react";
 import { useState, type ReactNode } from "react";
 import { Link } from "wouter";
-import { path, request, useAction } from "../api";
+import { path, request, useAction, type Derivation, type Pipeline, type ResourceProblem, type View } from "../api";
+import { ProblemNotices, toneOf } from "../problems/ProblemNotices";
+import { labelOf, resourceURL } from "../problems/resources";
+import { problemsOf, useProblems } from "../problems/useProblems";
 import {
   Badge,
   Button,
@@ -17,8 +20,9 @@ import {
 import { AccountSummary } from "./Account";
 import { SourceLinks, stateHref, TopicLink, workbenchHref } from "./links";
 import { sourcesOf } from "./sources";
-import { kindLabels, ProblemNotices, type NamedTransform } from "./ProblemNotices";
 import { summarize, type Summary } from "./summary";
+import type { TransformKind } from "./types";
+import "./account.css";
 
 const deletionEffects = {
   pipeline: "New records will be stored without being transformed.",
@@ -26,26 +30,40 @@ const deletionEffects = {
   derivation: "Its progress and state are deleted. The output topic keeps its records.",
 };
 
-interface Row extends Summary, NamedTransform {
+interface Row extends Summary {
+  kind: TransformKind;
+  name: string;
+  transform: Pipeline | View | Derivation;
   url: string;
 }
 
 export function row(kind: Row["kind"], name: string, transform: Row["transform"]): Row {
-  const url = kind === "pipeline" ? path`/v1/topics/${name}/pipeline` : path`/v1/${kind}s/${name}`;
-  return { ...summarize(transform), kind, name, url, transform };
+  return { ...summarize(transform), kind, name, url: resourceURL({ kind, name }), transform };
 }
 
 const isPaused = ({ transform }: Row) => "paused" in transform && transform.paused === true;
 
-function Status(props: Row) {
-  if (props.problem) return <Badge tone="danger">{props.problem.state}</Badge>;
-  return isPaused(props) ? <Badge tone="warning">Paused</Badge> : <Badge tone="success">Active</Badge>;
+function Status({ of, problems }: { of: Row; problems: ResourceProblem[] }) {
+  const problem = problems.find(({ kind, name }) => kind === of.kind && name === of.name);
+  if (problem) return <Badge tone={toneOf(problem)}>{labelOf(problem.condition)}</Badge>;
+  return isPaused(of) ? <Badge tone="warning">Paused</Badge> : <Badge tone="success">Active</Badge>;
+}
+
+function Name({ kind, name, transform, modules }: Row) {
+  return (
+    <div className="transform-names">
+      <Link href={workbenchHref(kind, name, transform.topic)} title="Open in the workbench">
+        {name}
+      </Link>
+      <div className="mono small muted">{modules}</div>
+    </div>
+  );
 }
 
 function Destination({ kind, name, transform }: Row) {
   if ("output" in transform)
     return (
-      <div className={transform.inputs ? "transform-inputs" : "truncate"}>
+      <div className="transform-names">
         <SourceLinks derivation={transform} /> → <TopicLink name={transform.output} />
       </div>
     );
@@ -53,14 +71,14 @@ function Destination({ kind, name, transform }: Row) {
   const target = transform.stages?.find((stage) => stage.dead_letter_topic)?.dead_letter_topic;
   return (
     target && (
-      <>
+      <div className="transform-names">
         Dead letters: <TopicLink name={target} />
-      </>
+      </div>
     )
   );
 }
 
-const kindColumn: Column<Row> = { header: "Type", cell: (r) => kindLabels[r.kind], width: "100px" };
+const kindColumn: Column<Row> = { header: "Type", cell: (r) => labelOf(r.kind) };
 
 interface Props {
   rows: Row[];
@@ -72,6 +90,10 @@ interface Props {
 /** Transforms with their problems, warnings and actions. */
 export function TransformTable({ rows, derivations, empty }: Props) {
   const [deleting, setDeleting] = useState<Row>();
+  const problems = problemsOf(
+    useProblems(derivations ? ["derivation"] : ["derivation", "view", "pipeline"]).data,
+    rows,
+  );
   const toggle = useAction((r: Row) => request(r.url, { method: "PATCH", json: { paused: !isPaused(r) } }));
 
   async function remove({ url, kind, name, transform }: Row) {
@@ -82,15 +104,14 @@ export function TransformTable({ rows, derivations, empty }: Props) {
   return (
     <>
       <ErrorNotice error={toggle.error} />
-      {rows.map((r) => (
-        <ProblemNotices key={r.url} kind={r.kind} name={r.name} transform={r.transform} />
-      ))}
+      <ProblemNotices problems={problems} />
       {[...new Set(rows.flatMap((r) => r.transform.warnings ?? []))].map((warning) => (
         <Notice key={warning} tone="warning">
           {warning}
         </Notice>
       ))}
       <Table
+        fit
         label={derivations ? "Derivations" : "Transforms"}
         rows={rows}
         rowKey={(r) => r.url}
@@ -102,25 +123,9 @@ export function TransformTable({ rows, derivations, empty }: Props) {
         empty={empty}
         columns={[
           ...(derivations ? [] : [kindColumn]),
-          {
-            header: "Name",
-            sort: (r) => r.name,
-            cell: (r) => (
-              <Link href={workbenchHref(r.kind, r.name, r.transform.topic)} title="Open in the workbench">
-                {r.name}
-              </Link>
-            ),
-          },
-          {
-            header: "Stages",
-            cell: (r) => (
-              <span className="mono" title={r.modules}>
-                {r.modules}
-              </span>
-            ),
-          },
-          { header: "Output", cell: (r) => <Destination {...r} />, width: "18%" },
-          { header: "Status", cell: (r) => <Status {...r} />, width: "105px" },
+          { header: "Name", cell: (r) => <Name {...r} />, sort: (r) => r.name, width: "24%" },
+          { header: "Output", cell: (r) => <Destination {...r} />, width: "24%" },
+          { header: "Status", cell: (r) => <Status of={r} problems={problems} /> },
           { header: "Records", cell: (r) => <AccountSummary name={r.name} account={r.account} />, width: "22%" },
           {
             header: "Errors",
@@ -130,13 +135,11 @@ export function TransformTable({ rows, derivations, empty }: Props) {
               </span>
             ),
             numeric: true,
-            width: "75px",
           },
-          { header: "Lag", cell: (r) => formatInt(r.lag), sort: (r) => r.lag ?? 0, numeric: true, width: "90px" },
+          { header: "Lag", cell: (r) => formatInt(r.lag), sort: (r) => r.lag ?? 0, numeric: true },
           {
             header: "",
             numeric: true,
-            width: "132px",
             cell: (r) => (
               <>
                 {r.kind === "derivation" && (

@@ -1,6 +1,5 @@
 // Summarizes a pipeline, view or derivation for the topic page and the flow graph.
 import type { Account, Derivation, Pipeline, View } from "../api";
-import { problemsOf, type Problem } from "./problems";
 import { sum } from "./sum";
 import type { Chain } from "./types";
 
@@ -12,8 +11,6 @@ export interface Summary {
   /** Records that a stage failed on. */
   failed: bigint;
   lag?: bigint;
-  /** The most urgent problem. */
-  problem?: Problem;
   account?: Account;
   lastError?: string;
 }
@@ -35,7 +32,6 @@ export function summarize(transform: Pipeline | View | Derivation): Summary {
     received: sum(chains, (chain) => chain.stats?.[0]?.records ?? 0),
     failed: sum(failures, (failure) => failure.records),
     lag: progress && sum(progress, (partition) => partition.lag),
-    problem: problemsOf(transform)[0],
     account: transform.account,
     lastError: failures[0]?.last_error,
   };

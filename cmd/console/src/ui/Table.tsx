@@ -31,6 +31,8 @@ interface TableProps<Row> {
   /** Shown if there are no rows. */
   empty?: ReactNode;
   maxHeight?: string;
+  /** Sizes the columns by their content, so that no cell is cut off. */
+  fit?: boolean;
 }
 
 interface Order {
@@ -76,7 +78,7 @@ function HeaderCell<Row>(props: { column: Column<Row>; order?: Order; onSort: (o
 
 /** A sortable, filterable table. A long table renders only its visible rows. */
 export function Table<Row>(props: TableProps<Row>) {
-  const { label, rows, columns, rowKey, filter, filterParam = "q", toolbar, empty, maxHeight } = props;
+  const { label, rows, columns, rowKey, filter, filterParam = "q", toolbar, empty, maxHeight, fit } = props;
   const [search, setSearch] = useSearchParam(filterParam);
   const [order, setOrder] = useState<Order>();
   const sortKey = columns.find((column) => column.header === order?.header)?.sort;
@@ -121,7 +123,12 @@ export function Table<Row>(props: TableProps<Row>) {
         </div>
       )}
       <div ref={scroller} className="table-scroll" style={{ maxHeight }} tabIndex={shown.length > 0 ? 0 : undefined}>
-        <table aria-label={label} aria-rowcount={shown.length + 1} hidden={shown.length === 0}>
+        <table
+          className={fit ? "fit" : undefined}
+          aria-label={label}
+          aria-rowcount={shown.length + 1}
+          hidden={shown.length === 0}
+        >
           <thead>
             <tr aria-rowindex={1}>
               {columns.map((column, i) => (
