@@ -202,11 +202,9 @@ func (b *Builder) resolve(e Edge) Edge {
 	return e
 }
 
-// routeMembers are the members in which the configurations of built-in plugins name their destinations. nil stands for
-// members whose names are field values.
+// routeMembers are the members in which the configurations of built-in plugins name their destinations.
 var routeMembers = map[string][]string{
 	"route": {"to", "otherwise"}, "cel": {"to", "otherwise"}, "aggregate": {"late_topic"}, "join": {"late_topic"},
-	"route-by-field": nil,
 }
 
 // appendRoutes adds the certain routes before the possible ones.
@@ -224,14 +222,12 @@ func (r router) appendRoutes(edges []Edge, nodes []Node) []Edge {
 				possible = append(possible, topicsWithPrefix(nodes, prefix)...)
 			}
 		}
-		members, routes := routeMembers[s.Module]
-		anyMember := !s.Builtin || routes && members == nil
 		visitStrings(s.Config, func(member, text string) {
 			switch {
 			case !s.MayRoute(text):
-			case slices.Contains(members, member):
+			case s.Builtin && slices.Contains(routeMembers[s.Module], member):
 				certain = append(certain, text)
-			case anyMember && !slices.Contains(s.Tables, text):
+			case !s.Builtin && !slices.Contains(s.Tables, text):
 				possible = append(possible, text)
 			}
 		})

@@ -34,7 +34,10 @@ func TestEveryResourceHasItsEdges(t *testing.T) {
 	}, false)
 	b.Pipeline("replies", nil, false)
 	b.Pipeline("dead", nil, true)
-	b.Derivation("split", "seen", "large", []flow.Stage{{Module: "route", Config: json.RawMessage(`{"otherwise":"eu-1","x":"eu-2"}`)}})
+	b.Derivation("split", "seen", "large", []flow.Stage{
+		{Module: "route", Builtin: true, Config: json.RawMessage(`{"otherwise":"eu-1","x":"dead"}`)},
+		{Module: "route", Config: json.RawMessage(`{"otherwise":"eu-2"}`)}, // a user's module
+	})
 	b.Link("crm", "customers")
 	b.Source("shop", "orders")
 	var got []string

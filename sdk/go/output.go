@@ -72,7 +72,8 @@ func (o *Output) Reject(code uint16, message string) {
 }
 
 // Route passes the record, with the changes made to it, on to another topic, where its key
-// decides the partition. Routing to the topic being processed is keeping.
+// decides the partition. Routing to the topic being processed is keeping, except in a
+// derivation, which cannot write to its source.
 func (o *Output) Route(topic string) {
 	if o.own(topic) {
 		o.Keep()
@@ -108,8 +109,10 @@ func (o *Output) route() *action {
 	return o.changed()
 }
 
-// own reports whether topic means the one being processed.
-func (o *Output) own(topic string) bool { return topic == "" || topic == o.batch.Topic() }
+// own reports whether topic is where kept records go.
+func (o *Output) own(topic string) bool {
+	return topic == "" || topic == o.batch.Topic() && o.batch.Place() != PlaceDerivation
+}
 
 // Emit adds a record. In the topic being processed, the first one replaces the record
 // unless that is kept; further ones follow at the end of the batch. In another

@@ -206,7 +206,7 @@ func (d *decoder) flags(kind Kind, flags, allowed uint8) error {
 }
 
 // destination reads topic and partition. A destination that is the topic and partition being processed
-// comes out as an empty topic.
+// comes out as an empty topic. In a derivation that stands for the output, so the name of the source is kept.
 func (d *decoder) destination(a *Action, b []byte) error {
 	le := binary.LittleEndian
 	name, ok := view(d.mem, le.Uint32(b[8:]), le.Uint32(b[12:]))
@@ -221,7 +221,7 @@ func (d *decoder) destination(a *Action, b []byte) error {
 			return fmt.Errorf("partition %d: %w", a.Partition, ErrMalformed)
 		}
 	}
-	here := len(name) == 0 || string(name) == d.in.Topic
+	here := len(name) == 0 || string(name) == d.in.Topic && d.in.Place != PlaceDerivation
 	switch {
 	case here && (a.Partition == ByKey || a.Partition == d.in.Partition):
 		a.Partition = ByKey

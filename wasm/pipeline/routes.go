@@ -3,6 +3,8 @@ package pipeline
 import (
 	"cmp"
 	"fmt"
+
+	"github.com/wasmill/wasmill/wasm/abi"
 )
 
 // routeCheck returns the check for a stage's destinations. The stage's own topic and its dead-letter topic always pass.
@@ -11,6 +13,10 @@ import (
 func routeCheck(in *Spec, s StageSpec) func(topic string) error {
 	own := cmp.Or(in.Output, in.Topic)
 	return func(topic string) error {
+		if in.Place == abi.PlaceDerivation && topic == in.Topic && topic != in.Output {
+			return fmt.Errorf("route: a derivation cannot write to its source %q; "+
+				"omit the topic and partition to write to the output, or name another topic", topic)
+		}
 		if s.MayRoute == nil || topic == own || topic == s.DeadLetterTopic || s.MayRoute(topic) {
 			return nil
 		}

@@ -107,6 +107,9 @@ func (d *decoder) destination(a *Action, raw []byte, flags byte) {
 	if n := le.Uint32(raw[12:]); n > 0 {
 		a.Topic = string(d.read(le.Uint32(raw[8:]), n))
 		d.topic(a.Topic)
+		if a.Topic == d.call.topic && d.call.place == wasmill.PlaceDerivation {
+			d.fail("%w", &callFailed{"a derivation cannot write to its source"})
+		}
 	}
 	if flags&flagPartition != 0 {
 		a.Partition = int32(le.Uint32(raw[16:]))

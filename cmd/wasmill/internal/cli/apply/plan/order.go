@@ -65,13 +65,23 @@ func (g *graph) visit(n *Node) {
 		}
 	}
 	if n.Kind == resource.KindDerivation { // it follows those that fill its source and tables
-		for _, upstream := range g.flow.Upstream(func(e flow.Edge) bool { return !e.Possible }, flow.Derivation.Named(n.Name)) {
+		for _, upstream := range g.feeders(flow.Derivation.Named(n.Name)) {
 			if next := g.derivations[upstream]; next != nil {
 				g.visit(next)
 			}
 		}
 	}
 	g.path, g.sorted = g.path[:len(g.path)-1], append(g.sorted, n)
+}
+
+// feeders returns the nodes upstream of a derivation. Only the broker can confirm the route of a stage, so a possible route
+// counts unless it closes a cycle.
+func (g *graph) feeders(n flow.Node) []flow.Node {
+	upstream := g.flow.Upstream(flow.Any, n)
+	if slices.Contains(upstream, n) {
+		return g.flow.Upstream(func(e flow.Edge) bool { return !e.Possible }, n)
+	}
+	return upstream
 }
 
 // sortDeclared also reports cycles.
