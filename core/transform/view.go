@@ -21,6 +21,7 @@ type Read struct {
 	Name      string // the topic or view that is read, as the pipeline sees it
 	Partition int32
 	Source    string // the topic's partition, for errors
+	AdHoc     bool   // the pipeline belongs to this fetch
 	Limit     int    // bytes after which no further batch is run
 	// Until is the time after which no further batch is run; zero for none. The first batch is always run.
 	Until time.Time

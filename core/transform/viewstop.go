@@ -81,6 +81,11 @@ func firstPause(result *pipeline.Result, from int) (first *pipeline.Fault) {
 
 // stopError omits the module's message, which could quote what the view hides.
 func (r Read) stopError(offset int64) error {
+	if r.AdHoc {
+		return errcode.New(errcode.InvalidRecord, "a module cannot process the record at offset %d of partition %d of %s; "+
+			"continue at offset %d, or read a view whose stage has on_error=drop", offset, r.Partition, r.Name, offset+1).
+			With("partition", r.Partition).With("offset", offset)
+	}
 	return errcode.New(errcode.InvalidRecord, "view %[1]s cannot process the record at offset %[2]d of partition %[3]d; the view's owner "+
 		"must correct its stages, or run 'wasmill view skip %[1]s --partition %[3]d --offset %[2]d'", r.Name, offset, r.Partition).
 		With("partition", r.Partition).With("offset", offset)

@@ -210,8 +210,12 @@ func TestViewEndToEnd(t *testing.T) {
 	}
 	check()
 	adHoc := must(c.FetchPartition(deadline(t), client.PartitionFetch{Topic: "orders", Offset: "0", Stages: []client.AdHocStage{{Module: "commands@1"}}}))(t)
-	expectValues(t, "ad hoc", values(decode(t, adHoc.Partitions[0].Batches)), "keep 0", "emit ", "keep 6")
+	expectValues(t, "ad hoc", values(decode(t, adHoc.Partitions[0].Batches)), "keep 0", "emit ")
 	adHoc.Release()
+	refusal{code: errcode.InvalidRecord, says: []string{"offset 3 of partition 0", "continue at offset 4"}}.
+		expect(t, call(t, b, "GET", "/v1/topics/orders/partitions/0/records?offset=3&module=commands", nil))
+	wantText(t, cliFailure(t, b, "consume", "orders", "--module", "commands"), "continue at offset 4")
+	wantText(t, cliOutput(t, b, "consume", "orders", "--module", "commands", "--offset", "4"), "keep 6")
 	refusal{code: errcode.ViewReadOnly, says: []string{"seen", "orders"}}.
 		expect(t, call(t, b, "POST", "/v1/topics/seen/records", []byte("x"), "Content-Type", "text/plain"))
 	refusal{code: errcode.TopicInUse, says: []string{"seen"}}.expect(t, call(t, b, "DELETE", "/v1/topics/orders", nil))

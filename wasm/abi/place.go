@@ -40,7 +40,7 @@ const (
 	OnErrorPause      OnError = "pause"       // the derivation or the reader stops before the record, also if the module rejects it
 )
 
-// policies are the on_error values that are possible in a place. The first applies to a stage without one: that of a single fetch, or
+// policies are the on_error values that are possible in a place. The first applies to a stage without one: that of a dry run, or
 // of a command of a release up to 0.5.0. Stored stages get metadata.DefaultPolicy. A view cannot write.
 var policies = [...][]OnError{
 	PlaceWrite:      {OnErrorReject, OnErrorSkip, OnErrorDrop, OnErrorDeadLetter},

@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -87,6 +88,9 @@ func (r *Reader) adHoc(ctx context.Context, topicName string, fp FetchPartition)
 		Name: "fetch from " + topicName, Place: abi.PlaceView, Topic: topicName, Stages: shape.StoredStages(fp.Stages),
 		AdHoc: true,
 	}
+	for i := range spec.Stages {
+		spec.Stages[i].OnError = cmp.Or(spec.Stages[i].OnError, abi.OnErrorPause)
+	}
 	return r.Loader.Try(ctx, spec)
 }
 
@@ -128,7 +132,7 @@ func (c *cursor) readThrough(ctx context.Context, dst []byte, limit int) (partit
 	defer keepBuffer(raw)
 	read := transform.Read{
 		Pipeline: c.through, Name: c.asked.Topic, Partition: c.asked.Partition, Source: c.source().Name(), Limit: limit,
-		Until: c.until,
+		Until: c.until, AdHoc: len(c.asked.Stages) > 0,
 	}
 	out := partition.Fetched{Batches: dst, Next: c.at}
 	for scanned := 0; scanned == 0 || scanned < maxScanBytes && !read.Expired(); {
