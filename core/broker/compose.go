@@ -268,6 +268,7 @@ func (a *assembly) composeCoordination() {
 	h.Positions = &position.Validator{Reader: a.reader, Changes: a.changes, Image: a.meta.Image}
 	a.consumers, a.queues = coordination.NewGroups(h), coordination.NewQueues(h)
 	a.shares = sharegroups.New(a.consumers, a.queues)
+	a.derivations.Flow, a.transforms.KafkaReader = a.flowWithQueues, a.consumers.KafkaReader
 	a.transactions.Connect(h, a.consumers)
 	a.schemas = coordination.NewSchemas(h, &a.opts.Admission.Schemas)
 	a.schemaCache = &serde.Cache{Ask: a.schemas.Ask, Memory: &a.opts.Admission.Schemas}

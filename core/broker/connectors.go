@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 
@@ -61,18 +62,54 @@ func (c Connectors) allow(ctx context.Context, op auth.Operation, kind api.Conne
 func (c Connectors) Put(
 	ctx context.Context, kind api.ConnectorKind, name string, spec json.RawMessage, o PutOptions,
 ) (_ *api.AnyConnector, created bool, _ error) {
-	s := c.Broker.connectors
-	if err := c.allow(ctx, auth.Alter, kind, name); err != nil {
-		return nil, false, err
-	}
-	draft, err := s.Prepare(ctx, kind, name, spec, o.Expected)
+	draft, err := c.draft(ctx, kind, name, spec, o.Expected)
 	if err == nil {
-		err = s.Rules.Put(ctx, draft.Connector)
+		err = c.Broker.checker.RefuseExposedKey(ctx, draft.Connector)
+	}
+	if err == nil {
+		err = c.provideDeadLetterTopic(ctx, draft, nil)
 	}
 	if err != nil {
 		return nil, false, err
 	}
-	return s.Store(ctx, draft, o.Paused)
+	return c.Broker.connectors.Store(ctx, draft, o.Paused)
+}
+
+// draft validates and authorizes a definition.
+func (c Connectors) draft(
+	ctx context.Context, kind api.ConnectorKind, name string, spec json.RawMessage, expected *uint64,
+) (*connectors.Draft, error) {
+	if err := c.allow(ctx, auth.Alter, kind, name); err != nil {
+		return nil, err
+	}
+	draft, err := c.Broker.connectors.Prepare(ctx, kind, name, spec, expected)
+	if err != nil {
+		return nil, err
+	}
+	return draft, c.Broker.connectors.Rules.Put(ctx, draft.Connector)
+}
+
+// provideDeadLetterTopic creates the missing dead-letter topic of a sink. One of the changes of a switch may define its view.
+func (c Connectors) provideDeadLetterTopic(ctx context.Context, d *connectors.Draft, changes []api.DeploymentChange) error {
+	b := c.Broker
+	var spec api.SinkSpec
+	if d.Connector.Kind != string(api.KindSink) {
+		return nil
+	}
+	if err := json.Unmarshal(d.Connector.Spec, &spec); err != nil || spec.DeadLetterTopic == "" ||
+		b.meta.Image().Topic(spec.DeadLetterTopic) != nil {
+		return err
+	}
+	for _, change := range changes {
+		if change.View != nil && change.Name == spec.Topic {
+			spec.Topic = change.View.Topic
+			break
+		}
+	}
+	if err := cmp.Or(b.rules.DeadLetterTopic(ctx, spec.DeadLetterTopic), b.connectors.CheckAddresses(ctx, d)); err != nil {
+		return err
+	}
+	return b.topics.EnsureDeadLetterTopic(ctx, spec.DeadLetterTopic, spec.Topic)
 }
 
 // Validate checks a definition without storing it, and returns it with its defaults. Its topics and secrets need not

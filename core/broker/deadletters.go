@@ -23,7 +23,8 @@ type DeadLetters struct {
 // DeadLettersOf returns the dead letters of a partition for one request. reserve accounts for the request's memory.
 func DeadLettersOf(b *Broker, topic string, partition int32, reserve func(bytes int) error) DeadLetters {
 	return DeadLetters{guard: b.guard, sinks: b.sinks, partition: deadletter.Partition{
-		Broker: b, Caller: replayer{b}, Writer: b.writer, Reserve: reserve, Topic: topic, Number: partition,
+		Broker: b, Caller: replayer{b}, Writer: b.writer, Flow: b.flowWithQueues, Reserve: reserve,
+		Topic: topic, Number: partition,
 	}}
 }
 

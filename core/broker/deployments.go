@@ -93,8 +93,8 @@ func (d Deployments) Switch(ctx context.Context, id uint64, s api.DeploymentSwit
 	}
 	ctx, tab := b.quotas.Open(ctx)
 	defer tab.ChargeFuel()
-	for n, change := range s.Changes { // the draft must begin with an image that has the modules
-		if err := b.stageTables.builtins.install(ctx, stagesOf(change), true); err != nil {
+	for n, change := range s.Changes {
+		if err := d.provide(ctx, change, s.Changes); err != nil {
 			return nil, errcode.From(err).With("change", n)
 		}
 	}
@@ -122,6 +122,18 @@ func (d Deployments) Switch(ctx context.Context, id uint64, s api.DeploymentSwit
 		}
 	}
 	return result, nil
+}
+
+// provide creates the modules and the dead-letter topic that the image of a draft must have for one of its changes.
+func (d Deployments) provide(ctx context.Context, c api.DeploymentChange, all []api.DeploymentChange) error {
+	if c.Kind != string(api.KindSink) || c.Connector == nil {
+		return d.Broker.stageTables.builtins.install(ctx, stagesOf(c), true)
+	}
+	draft, err := Connectors(d).draft(ctx, api.KindSink, c.Name, *c.Connector, c.Version)
+	if err != nil {
+		return d.Broker.redact.Refusal(ctx, err)
+	}
+	return Connectors(d).provideDeadLetterTopic(ctx, draft, all)
 }
 
 func (d Deployments) rules() access.Deployments { return access.Deployments{Guard: d.Broker.guard} }

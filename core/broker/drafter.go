@@ -160,20 +160,13 @@ func (d *drafter) derivation(ctx context.Context, c api.DeploymentChange) error 
 }
 
 func (d *drafter) connector(ctx context.Context, c api.DeploymentChange) error {
-	s, kind := d.b.connectors, api.ConnectorKind(c.Kind)
-	if err := d.b.guard.Allow(ctx, auth.Alter, auth.Type(kind).Named(c.Name)); err != nil {
-		return err
-	}
-	draft, err := s.Prepare(ctx, kind, c.Name, *c.Connector, c.Version)
-	if err == nil {
-		err = s.Rules.Put(ctx, draft.Connector)
-	}
+	draft, err := Connectors{d.b}.draft(ctx, api.ConnectorKind(c.Kind), c.Name, *c.Connector, c.Version)
 	if err != nil {
 		return err
 	}
 	image := d.Image
 	build := func(ctx context.Context) (metadata.Command, error) {
-		return s.Command(ctx, image, draft, c.Paused != nil && *c.Paused)
+		return d.b.connectors.Command(ctx, image, draft, c.Paused != nil && *c.Paused)
 	}
 	if (metadata.Connectors{Image: image}).Get(c.Kind, c.Name) == nil && deploy.StartsFromEnd(draft.Connector) {
 		return d.AddLate(ctx, build)

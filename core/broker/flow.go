@@ -48,16 +48,25 @@ func (f Flow) mistakes(ctx context.Context) []api.FlowProblem {
 
 // graph returns the newest image, its graph with the queues, and why those are missing if they are.
 func (f Flow) graph(ctx context.Context) (_ *metadata.Image, _ *flow.Graph, incomplete string) {
-	queues, err := f.Broker.queues.Queues(ctx)
-	image := f.Broker.guard.Image()
+	image, graph, err := f.Broker.flowWithQueues(ctx)
+	if err != nil {
+		incomplete = errcode.From(err).Detail
+	}
+	return image, graph, incomplete
+}
+
+// flowWithQueues implements flows.WithQueues. After an error, the graph lacks the queues.
+func (s *services) flowWithQueues(ctx context.Context) (*metadata.Image, *flow.Graph, error) {
+	queues, err := s.queues.Queues(ctx)
+	image := s.meta.Image()
 	builder := flows.Builder(image)
 	for _, q := range queues {
 		builder.Queue(q.Name, q.Topic, q.DeadLetterTopic)
 	}
 	if err != nil {
-		incomplete = "the queues cannot be listed: " + errcode.From(err).Detail
+		err = errcode.From(err).Reword("the queues cannot be listed: %s", errcode.From(err).Detail)
 	}
-	return image, builder.Graph(), incomplete
+	return image, builder.Graph(), err
 }
 
 // Copies lists the places that hold a field of a topic, or its whole records if field is empty.

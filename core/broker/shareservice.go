@@ -200,7 +200,8 @@ func (s *ShareService) Settings(ctx context.Context, group string) (map[string]s
 }
 
 // Configure changes the settings of a group, which need not exist. It needs delete on the group, because settings can
-// discard records. A dead-letter topic also needs write on it, and read on what the group has subscribed to.
+// discard records. A dead-letter topic also needs write on it, create if it is missing, and read on what the
+// group has subscribed to.
 func (s *ShareService) Configure(ctx context.Context, group string, c ShareChange) error {
 	if err := s.b.guard.Allow(ctx, auth.Delete, auth.Group.Named(group)); err != nil {
 		return err
@@ -211,6 +212,6 @@ func (s *ShareService) Configure(ctx context.Context, group string, c ShareChang
 				return errcode.New(errcode.TopicAuthorizationFailed, "a dead-letter topic needs read on each topic and view of group %q", group)
 			}
 		}
-		return s.allowWrite(ctx)(deadLetters)
+		return s.b.rules.DeadLetterTopic(ctx, deadLetters)
 	})
 }

@@ -42,7 +42,7 @@ func TestQueueCalls(t *testing.T) {
 	ts.wantCode(errcode.InvalidRequest, put(`{"lease_ms":1000}`))
 	ts.wantCode(errcode.AlreadyExists, put(`{"topic":"failed"}`))
 	ts.wantCode(errcode.InvalidTopic, put(`{"topic":"__work_queues"}`))
-	ts.wantCode(errcode.UnknownTopicOrPartition, put(`{"topic":"jobs","dead_letter_topic":"none"}`))
+	ts.wantCode(errcode.InvalidTopic, put(`{"topic":"jobs","dead_letter_topic":"no/name"}`))
 	for _, more := range []string{`"dead_letter_topic":"jobs"`, `"lease_ms":1`, `"max_deliveries":-1`, `"max_pending":100001`, `"start":"5"`} {
 		ts.wantCode(errcode.InvalidRequest, put(`{"topic":"jobs",`+more+`}`))
 	}

@@ -65,5 +65,5 @@ func (r Readers) Queue(ctx context.Context, name string, spec api.QueueSpec) err
 	if err := r.AllowSource(ctx, auth.Read, spec.Topic); err != nil || spec.DeadLetterTopic == "" {
 		return err
 	}
-	return r.Allow(ctx, auth.Write, auth.Topic.Named(spec.DeadLetterTopic))
+	return Transforms(r).DeadLetterTopic(ctx, spec.DeadLetterTopic)
 }

@@ -30,7 +30,9 @@ func (svc *Topics) missingDeadLetterTopics(
 	image *metadata.Image, source string, stages []metadata.Stage,
 ) (missing []metadata.CreateTopic, _ error) {
 	from := image.Topic(source)
-	if from == nil {
+	if source == "" {
+		from = new(metadata.Topic)
+	} else if from == nil {
 		return nil, nil // the proposal reports it
 	}
 	for _, s := range stages {
@@ -53,6 +55,7 @@ func (svc *Topics) missingDeadLetterTopics(
 }
 
 // EnsureDeadLetterTopic creates the dead-letter topic for the records of a topic or view, unless it exists or name is empty.
+// source is empty if it is not known yet.
 func (svc *Topics) EnsureDeadLetterTopic(ctx context.Context, name, source string) error {
 	if name == "" {
 		return nil

@@ -14,6 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/remedy"
+	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/transform"
@@ -34,6 +35,7 @@ type Derivations struct {
 	Lifetime       context.Context // of the broker
 	// CheckStart is deploy.Service.CheckStart.
 	CheckStart func(ctx context.Context, image *metadata.Image, derivation, start string) error
+	Flow       flows.WithQueues
 
 	drains drains
 }

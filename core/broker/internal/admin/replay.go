@@ -36,7 +36,7 @@ func (svc *Derivations) checkReplay(ctx context.Context, name string, change api
 	if change.AllowDuplicates || start.Latest || start.Offset > 0 && !slices.ContainsFunc(described.Progress, repeats) {
 		return nil
 	}
-	return svc.checkDownstream(ctx, image, flow.Derivation.Named(name))
+	return svc.checkDownstream(ctx, flow.Derivation.Named(name))
 }
 
 // isCleared reports whether a user has paused a derivation and given up its results, by purging its output.
@@ -50,19 +50,24 @@ func (svc *Derivations) isCleared(ctx context.Context, d *metadata.Derivation) b
 
 // checkDownstream refuses to repeat the output of a derivation if that doubles results. A chain of derivations that are all
 // cleared is being rebuilt.
-func (svc *Derivations) checkDownstream(ctx context.Context, image *metadata.Image, from flow.Node) error {
-	doubled, err := flows.Doubled(ctx, svc.Transforms.Loader, image, from)
+func (svc *Derivations) checkDownstream(ctx context.Context, from flow.Node) error {
+	image, graph, err := svc.Flow(ctx)
+	if err != nil {
+		return err
+	}
+	doubled, err := flows.Doubled(ctx, svc.Transforms.Loader, image, graph, from)
 	if err != nil || len(doubled) == 0 {
 		return err
 	}
+	delivers := func(n flow.Node) bool { return n.Kind == flow.Sink || n.Kind == flow.Queue }
 	inUse := func(n flow.Node) bool {
-		return n.Kind == flow.Sink || n.Kind == flow.Derivation && !svc.isCleared(ctx, image.Derivation(n.Name))
+		return delivers(n) || n.Kind == flow.Derivation && !svc.isCleared(ctx, image.Derivation(n.Name))
 	}
-	if !inUse(from) && !slices.ContainsFunc(flows.Of(image).Downstream(flow.Carries, from), inUse) {
+	if !inUse(from) && !slices.ContainsFunc(graph.Downstream(flow.Carries, from), inUse) {
 		return nil
 	}
 	victim, instead := doubled[0], "pause it and the derivations downstream, purge their outputs, and replay each in that order"
-	if at := slices.IndexFunc(doubled, func(n flow.Node) bool { return n.Kind == flow.Sink }); at >= 0 {
+	if at := slices.IndexFunc(doubled, delivers); at >= 0 {
 		victim, instead = doubled[at], "create another derivation with a new output topic"
 	}
 	return errcode.New(errcode.InvalidRequest, "the replay would write the output of %s again, and %s would process it a second time; "+

@@ -30,6 +30,8 @@ type Transforms struct {
 	Accounts *Accounts
 	// Commit is reconcile.Proposer.Serve for a change of stages, which it checks against the rest of the flow.
 	Commit func(context.Context, metadata.Command) (metadata.Result, error)
+	// KafkaReader is coordination.Groups.KafkaReader.
+	KafkaReader func(ctx context.Context, view string, topic metadata.TopicID) (bool, error)
 }
 
 // On returns a service whose commands are checked against metadata that is not committed.
@@ -176,7 +178,7 @@ func (svc *Transforms) ViewCommand(ctx context.Context, name string, spec api.Vi
 	if err := svc.checkStages(ctx, transform.Spec{Name: spec.Topic, Place: abi.PlaceView, Topic: spec.Topic, Output: name, Stages: stages}); err != nil {
 		return c, err
 	}
-	if err := refuseOtherTopic(svc.Meta.Image(), name, spec.Topic); err != nil {
+	if err := svc.refuseOtherTopic(ctx, name, spec.Topic); err != nil {
 		return c, err
 	}
 	svc.Changes.SkipLostVersions(ctx)

@@ -143,6 +143,9 @@ func (svc *Queues) PutQueue(
 	if r.Config, err = queueConfig(name, spec); err != nil {
 		return nil, false, err
 	}
+	if err := svc.Topics.EnsureDeadLetterTopic(ctx, spec.DeadLetterTopic, spec.Topic); err != nil {
+		return nil, false, err
+	}
 	if err := svc.bind(ctx, r); err != nil {
 		return nil, false, err
 	}

@@ -149,7 +149,7 @@ func (r *replay) planDerivation(ctx context.Context, l letter, to route, write *
 	}
 	write.Stages = len(d.Stages)
 	write.Derived = &produce.Derived{
-		Pipeline: p, Topic: head.Topic, Partition: l.cause.Partition, Offset: l.cause.Offset, Rekeyed: l.rekeyed,
+		Name: d.Name, Pipeline: p, Topic: head.Topic, Partition: l.cause.Partition, Offset: l.cause.Offset, Rekeyed: l.rekeyed,
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ func (r *replay) planPipeline(ctx context.Context, image *metadata.Image, l lett
 	}
 	switch {
 	case r.FromStage == nil && own:
-		err = r.checkCopy(ctx, image, l, stages)
+		err = r.checkCopy(ctx, l, stages)
 	case r.FromStage == nil:
 		err = r.checkDiversion(ctx, image, l, stages[write.From:])
 	case write.From > 0 && p.Candidate.TakesRecords():
@@ -201,7 +201,7 @@ func (r *replay) firstStage(l letter, stages []metadata.Stage, own bool) (int, e
 }
 
 // checkCopy refuses to add a second copy of a record to its source if that would repeat stages or double results.
-func (r *replay) checkCopy(ctx context.Context, image *metadata.Image, l letter, stages []metadata.Stage) error {
+func (r *replay) checkCopy(ctx context.Context, l letter, stages []metadata.Stage) error {
 	source := l.cause.Topic
 	switch {
 	case l.cause.Kind == api.DeadLetterOfPipeline:
@@ -213,16 +213,35 @@ func (r *replay) checkCopy(ctx context.Context, image *metadata.Image, l letter,
 		return refuse("the record was already stored in %q and may have passed its pipeline; %s: 0 runs all stages, %d none",
 			source, chooseStage, len(stages))
 	}
-	doubled, err := flows.Doubled(ctx, r.Writer.Loader, image, flow.Topic.Named(source))
-	if err != nil || !slices.ContainsFunc(doubled, func(n flow.Node) bool { return n != flow.Sink.Named(l.cause.Sink) }) {
+	doubled, err := r.doubledBy(ctx, source)
+	another := func(n flow.Node) bool {
+		return n != flow.Sink.Named(l.cause.Sink) && n != flow.Queue.Named(l.cause.Queue)
+	}
+	if err != nil || !slices.ContainsFunc(doubled, another) {
 		return err
 	}
 	instead := "another topic with its own queue"
 	if l.cause.Kind == api.DeadLetterOfSink {
 		instead = SinkPrefix + l.cause.Sink
 	}
-	return refuse("a stateful derivation or another sink would process a copy in %q a second time; replay the dead letter to %.300s, "+
-		"or set from_stage (--from-stage) to 0 to accept that", source, instead)
+	return refuse("a stateful derivation or another sink or queue would process a copy in %q a second time; "+
+		"replay the dead letter to %.300s, or set from_stage (--from-stage) to 0 to accept that", source, instead)
+}
+
+// doubledBy returns flows.Doubled for a topic. It lists the queues once per request and topic.
+func (r *replay) doubledBy(ctx context.Context, topic string) ([]flow.Node, error) {
+	if doubled, known := r.doubled[topic]; known {
+		return doubled, nil
+	}
+	image, graph, err := r.Flow(ctx)
+	if err != nil {
+		return nil, err
+	}
+	doubled, err := flows.Doubled(ctx, r.Writer.Loader, image, graph, flow.Topic.Named(topic))
+	if err == nil {
+		r.doubled[topic] = doubled
+	}
+	return doubled, err
 }
 
 // checkDiversion refuses to replay a dead letter to another topic if it would then miss stages of its source, any of

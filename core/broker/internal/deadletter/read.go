@@ -11,6 +11,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/internal/transforms/resume"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
@@ -44,6 +45,7 @@ type Partition struct {
 	Broker  Broker
 	Caller  Caller
 	Writer  *produce.Writer
+	Flow    flows.WithQueues
 	Reserve func(bytes int) error // accounts for memory until the request ends
 
 	Topic  string

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/transform"
 )
@@ -26,6 +27,7 @@ type replay struct {
 	marks   *marks
 	loaded  map[uint64]*transform.Pipeline // by derivation id
 	allowed map[string]error               // results of permission checks, so that a denial is audited once
+	doubled map[string][]flow.Node         // results of doubledBy
 }
 
 // Replay writes the first page of a range of dead letters, and marks them. The writes are sequential to preserve order.
@@ -57,6 +59,7 @@ func (p Partition) run(ctx context.Context, request api.Replay, to *Sink) (*api.
 	}
 	r := replay{
 		Partition: p, Replay: request, sink: to, marks: marks, loaded: map[uint64]*transform.Pipeline{}, allowed: map[string]error{},
+		doubled: map[string][]flow.Node{},
 	}
 	defer r.close()
 	result, err := r.page(ctx, read)

@@ -53,7 +53,7 @@ func (c *Checker) RefuseMistakes(ctx context.Context, after *metadata.Image, cha
 			}
 		}
 	}
-	return nil
+	return refuseNewExposedKeys(ctx, old, next.static)
 }
 
 // Problems returns the mistakes of the stored resources, and the masks that writers bypass.
@@ -64,7 +64,7 @@ func (c *Checker) Problems(ctx context.Context) (all []api.FlowProblem) {
 		if specOf(image, n).Stages == nil || !c.Caller.SeesStages(ctx, n) {
 			continue
 		}
-		for _, text := range slices.Concat(stored.mistakes(ctx, n), c.bypasses(ctx, graph, n)) {
+		for _, text := range slices.Concat(stored.mistakes(ctx, n), c.bypasses(ctx, graph, n), stored.static.exposedKeys(ctx, graph, n)) {
 			all = append(all, api.FlowProblem{FlowNode: api.FlowNode{Kind: string(n.Kind), Name: n.Name}, Detail: text})
 		}
 	}

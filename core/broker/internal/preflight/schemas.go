@@ -33,6 +33,7 @@ type registered struct {
 type subject struct {
 	readable bool
 	ids      []int // newest first; none if the subject does not exist
+	all      []int // every version that records can have, also soft-deleted ones
 }
 
 // ask returns nil if the registry is unavailable.
@@ -83,10 +84,12 @@ func (s *schemas) subject(ctx context.Context, name string) *subject {
 	if !s.Caller.SeesSubject(ctx, name) {
 		return found
 	}
-	if answer := s.ask(ctx, registry.Request{Op: registry.ListVersions, Subject: name}); answer != nil {
+	if answer := s.ask(ctx, registry.Request{Op: registry.ListVersions, Subject: name, Deleted: true}); answer != nil {
 		found.readable = true
-		for _, v := range slices.Backward(answer.Versions[max(0, len(answer.Versions)-maxSchemas):]) {
-			found.ids = append(found.ids, v.ID)
+		for _, v := range slices.Backward(answer.Versions) {
+			if found.all = append(found.all, v.ID); !v.Deleted && len(found.ids) < maxSchemas {
+				found.ids = append(found.ids, v.ID)
+			}
 		}
 	}
 	return found

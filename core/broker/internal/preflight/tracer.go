@@ -153,7 +153,7 @@ func (t *tracer) declared(ctx context.Context, topic string) (found *schema.Fiel
 	f := k.formatOf(ctx, records, k.declaredFormat(ctx, records))
 	subject, required := k.sourceSubject(ctx)
 	if f.framed && (t.sampled || required) { // only records show whether the default subject is in use
-		found = k.schemas.tree(ctx, slices.Concat(f.current, k.schemas.subject(ctx, subject).ids))
+		found = k.schemas.tree(ctx, slices.Concat(f.current, k.schemas.subject(ctx, subject).all))
 		certain = !f.hidden && !f.plain
 	}
 	if len(records) > 0 {

@@ -31,6 +31,7 @@ type Letter struct {
 
 // Derived is the derivation in which a Letter resumes, and the letter's position in its source.
 type Derived struct {
+	Name      string
 	Pipeline  *transform.Pipeline
 	Topic     string
 	Partition int32
@@ -160,9 +161,9 @@ func (r *resumption) run(ctx context.Context) (*pipeline.Result, error) {
 	result := new(pipeline.Result)
 	err := p.Run(ctx, in, result)
 	if errors.Is(err, pipeline.ErrStatePlace) {
-		return nil, errcode.New(errcode.InvalidRecord, "stage %d or a later one keeps state, which only the running "+
-			"derivation can change; the record is still in %q, so correct the stage or raise its grace, then run wasmill derive replay",
-			r.From, in.Topic)
+		return nil, errcode.New(errcode.InvalidRecord, "stage %d or a later one keeps state, which depends on the order of all "+
+			"records; correct the stage or raise its grace, then run 'wasmill derive replay %s --from earliest' while %q still has the record",
+			r.From, r.Derived.Name, in.Topic)
 	}
 	return result, err
 }

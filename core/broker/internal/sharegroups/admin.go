@@ -50,10 +50,7 @@ func (s *Service) Configure(ctx context.Context, group string, c Change, allow f
 		if err := allow(*name, sources); err != nil {
 			return err
 		}
-		t, err := s.groups.Fresh.Writable(ctx, *name)
-		if err == nil {
-			err = produce.RefuseCompacted(t)
-		}
+		err := s.provideDeadLetterTopic(ctx, *name, c.ValidateOnly)
 		if e := errcode.From(err); e != nil && (!e.Retriable() || e.Code == errcode.UnknownTopicOrPartition) {
 			return errcode.New(errcode.InvalidConfig, "%s: %s", shareconfig.DeadLetterKey, e.Detail)
 		} else if e != nil {
@@ -68,6 +65,23 @@ func (s *Service) Configure(ctx context.Context, group string, c Change, allow f
 	}
 	request.LogCall(ctx, s.groups.Logger, "share group configured", "group", group)
 	return nil
+}
+
+// provideDeadLetterTopic checks a dead-letter topic, and creates a missing one unless validateOnly is set.
+func (s *Service) provideDeadLetterTopic(ctx context.Context, name string, validateOnly bool) error {
+	if !validateOnly {
+		if err := s.groups.Topics.EnsureDeadLetterTopic(ctx, name, ""); err != nil {
+			return err
+		}
+	}
+	t, err := s.groups.Fresh.Writable(ctx, name)
+	if validateOnly && errcode.Is(err, errcode.UnknownTopicOrPartition) {
+		return cmp.Or(catalog.RefuseInternal(name), metadata.CheckName(errcode.InvalidTopic, "topic", name))
+	}
+	if err != nil {
+		return err
+	}
+	return produce.RefuseCompacted(t)
 }
 
 // Positions returns the progress of a group, which need not exist, by topic or view and by partition.

@@ -22,11 +22,17 @@ func KeepsState(ctx context.Context, modules Modules, image *metadata.Image, d *
 	return false, nil
 }
 
-// Doubled returns the stateful derivations and the sinks downstream of a node. Their results are doubled if the node passes a
-// record on a second time.
-func Doubled(ctx context.Context, modules Modules, image *metadata.Image, from flow.Node) (doubled []flow.Node, err error) {
-	for _, n := range Of(image).Downstream(flow.Carries, from) {
-		affected := n.Kind == flow.Sink
+// WithQueues returns the newest image, and its graph with the work queues, which are not part of the metadata.
+type WithQueues func(context.Context) (*metadata.Image, *flow.Graph, error)
+
+// Doubled returns the stateful derivations, sinks and queues downstream of a node. Their results are doubled if the node passes a
+// record on a second time. graph is that of the image, with its queues.
+func Doubled(
+	ctx context.Context, modules Modules, image *metadata.Image, graph *flow.Graph, from flow.Node,
+) (doubled []flow.Node, err error) {
+	beforeQueues := func(e flow.Edge) bool { return flow.Carries(e) && e.From.Kind != flow.Queue }
+	for _, n := range graph.Downstream(beforeQueues, from) {
+		affected := n.Kind == flow.Sink || n.Kind == flow.Queue
 		if n.Kind == flow.Derivation && n != from {
 			if affected, err = KeepsState(ctx, modules, image, image.Derivation(n.Name)); err != nil {
 				return nil, err

@@ -140,10 +140,12 @@ func TestSettings(t *testing.T) {
 	for key, value := range map[string]string{
 		"share.auto.offset.reset": "by_duration:PT", "share.record.lock.duration.ms": "999", "share.delivery.count.limit": "0",
 		"share.isolation.level": "read_uncommitted", "share.heartbeat.interval.ms": "45000", "unknown": "1",
-		"errors.deadletterqueue.topic.name": "missing", "share.renew.acknowledge.enable": "no",
+		"errors.deadletterqueue.topic.name": "no/name", "share.renew.acknowledge.enable": "no",
 	} {
 		f.want(key, set(key, value), kerr.InvalidConfig)
 	}
+	f.want("a new dead-letter topic", set("errors.deadletterqueue.topic.name", "created"), nil)
+	f.send("created", 0, "it exists")
 	f.want("locks", set("share.partition.max.record.locks", "1"), nil)
 	f.want("renew", set("share.renew.acknowledge.enable", "false"), nil)
 	var dynamic []string
@@ -154,7 +156,7 @@ func TestSettings(t *testing.T) {
 			dynamic = append(dynamic, *s.Value)
 		}
 	}
-	if got := fmt.Sprint(dynamic); got != "[earliest 1 3600000 false]" {
+	if got := fmt.Sprint(dynamic); got != "[created earliest 1 3600000 false]" {
 		t.Errorf("the group has the settings %s", got)
 	}
 

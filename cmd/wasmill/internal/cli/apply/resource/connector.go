@@ -98,7 +98,7 @@ func (c *connector) Plan(ctx context.Context, p *Planning) error {
 	if !c.redefines {
 		return nil
 	}
-	for _, need := range needsOf(c.spec) {
+	for _, need := range c.needs() {
 		ref, _, err := p.Resolve(ctx, need)
 		switch {
 		case err != nil:
@@ -158,9 +158,9 @@ func (c *connector) Delete(ctx context.Context, cluster *Cluster) error {
 	return c.client(cluster).Delete(ctx, c.Name, cluster.ifVersion(c.stored.Version)...)
 }
 
-// needsOf lists the resources that a definition names. The broker refuses an empty name.
-func needsOf(spec any) (needs []Need) {
-	for _, r := range settings.References(spec) {
+// needs lists the resources that a definition names. The broker refuses an empty name.
+func (c *connector) needs() (needs []Need) {
+	for _, r := range settings.References(c.spec) {
 		switch path := strings.ReplaceAll(r.Path, ".", "/"); {
 		case r.Name == "":
 		case r.Kind == settings.Secret:
@@ -170,7 +170,7 @@ func needsOf(spec any) (needs []Need) {
 		case r.Kind == settings.Input:
 			needs = append(needs, Need{Ref: Ref{KindTopic, r.Name}, OrKind: KindView, Path: path})
 		case r.Kind == settings.Output:
-			needs = append(needs, topicNeeds(r.Name, path, false)...)
+			needs = append(needs, topicNeeds(r.Name, path, path == deadLetterKey && c.stored == nil)...)
 		}
 	}
 	return needs

@@ -25,7 +25,7 @@ func (l *Link) bind() *connector {
 func (l *Link) Load(r *Report) { l.bind().load(r) }
 
 // Needs implements Resource.
-func (l *Link) Needs() []Need { return needsOf(l.LinkSpec) }
+func (l *Link) Needs() []Need { return l.bind().needs() }
 
 func (l *Link) selects(topic string) (selected bool) {
 	for _, pattern := range l.Topics {

@@ -36,7 +36,7 @@ func (s *Setup) Prunes(ctx context.Context, ref Ref, live Resource) (bool, error
 	}
 	switch ref.Kind {
 	case KindTopic:
-		if s.declaresStage(func(stage Stage) bool { return stage.DeadLetterTopic == ref.Name || stage.ownTopic == ref.Name }) {
+		if s.keepsDeadLetters(ref) {
 			return false, nil
 		}
 		if t := live.(*Topic); t.link != "" || t.promotedFrom == 0 {
@@ -51,6 +51,19 @@ func (s *Setup) Prunes(ctx context.Context, ref Ref, live Resource) (bool, error
 		return !kept[ref.Name] && !s.ImportsSchemas(), err
 	}
 	return true, nil
+}
+
+// deadLetterKey names a dead-letter topic. The broker creates that of a declared resource, so the manifest need not declare it.
+const deadLetterKey = "dead_letter_topic"
+
+// keepsDeadLetters reports whether a declared resource writes dead letters to a topic.
+func (s *Setup) keepsDeadLetters(topic Ref) bool {
+	for _, r := range s.Declared {
+		if slices.ContainsFunc(r.Needs(), func(n Need) bool { return n.Ref == topic && strings.HasSuffix(n.Path, deadLetterKey) }) {
+			return true
+		}
+	}
+	return s.declaresStage(func(stage Stage) bool { return stage.ownTopic == topic.Name })
 }
 
 // declaresLink reports whether the live link with an id is declared. Its promoted topics then stay.

@@ -12,7 +12,8 @@ type Queue struct {
 	Name string `json:"name" manifest:"required"`
 	api.QueueSpec
 
-	problem string // of a live queue
+	declared bool
+	problem  string // of a live queue
 }
 
 func listQueues(ctx context.Context, c *Cluster) (list []Resource, err error) {
@@ -23,10 +24,10 @@ func listQueues(ctx context.Context, c *Cluster) (list []Resource, err error) {
 			c.ShareQueues = append(c.ShareQueues, q)
 			continue
 		}
-		list = append(list, &Queue{q.Name, api.QueueSpec{
+		list = append(list, &Queue{Name: q.Name, QueueSpec: api.QueueSpec{
 			Topic: q.Topic, LeaseMS: q.LeaseMS, MaxDeliveries: q.MaxDeliveries, DeadLetterTopic: q.DeadLetterTopic, MaxPending: q.MaxPending,
 			DueHeader: q.DueHeader,
-		}, q.Problem})
+		}, problem: q.Problem})
 	}
 	return list, err
 }
@@ -36,6 +37,7 @@ func (q *Queue) Key() string { return q.Name }
 
 // Load implements Resource.
 func (q *Queue) Load(r *Report) {
+	q.declared = true
 	r.checkName("name", KindQueue, q.Name)
 	if q.Topic == "" {
 		r.Problem("", `the key "topic" is missing`)
@@ -50,7 +52,7 @@ func (q *Queue) Load(r *Report) {
 func (q *Queue) Needs() []Need {
 	needs := []Need{{Ref: Ref{KindTopic, q.Topic}, OrKind: KindView, Path: "topic"}}
 	if q.DeadLetterTopic != "" {
-		needs = append(needs, topicNeeds(q.DeadLetterTopic, "dead_letter_topic", false)...)
+		needs = append(needs, topicNeeds(q.DeadLetterTopic, deadLetterKey, q.declared)...)
 	}
 	return needs
 }

@@ -26,4 +26,4 @@ func (s *Sink) Load(r *Report) {
 }
 
 // Needs implements Resource.
-func (s *Sink) Needs() []Need { return needsOf(s.SinkSpec) }
+func (s *Sink) Needs() []Need { return s.bind().needs() }

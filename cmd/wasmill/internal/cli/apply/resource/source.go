@@ -17,4 +17,4 @@ func (s *Source) bind() *connector {
 func (s *Source) Load(r *Report) { s.bind().load(r) }
 
 // Needs implements Resource.
-func (s *Source) Needs() []Need { return needsOf(s.SourceSpec) }
+func (s *Source) Needs() []Need { return s.bind().needs() }
