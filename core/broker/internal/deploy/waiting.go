@@ -28,6 +28,7 @@ type keptState struct {
 	waits      bool      // it is a join or a window
 	cause      flow.Node // the changed step
 	renamed    bool      // it has a new id
+	returns    bool      // an earlier version has removed it
 	allowed    bool      // the request accepts the mixture
 }
 
@@ -46,7 +47,11 @@ func (s *changeset) findKeptStates() {
 		for now, stage := range s.after.identifiedStages(n) {
 			old := slices.IndexFunc(was, func(other metadata.Stage) bool { return other.StateName == stage.StateName })
 			plugin := s.after.plugin(stage)
-			if stage.StateName == "" || old < 0 || plugin == "unique" { // it writes nothing from its state
+			if stage.StateName == "" || plugin == "unique" { // it writes nothing from its state
+				continue
+			}
+			if old < 0 {
+				s.noteReturn(n, stage)
 				continue
 			}
 			kept := keptState{derivation: n, stage: was[old], renamed: stage.ID != was[old].ID}
@@ -202,6 +207,9 @@ func (w *switchover) checkKeptStates(ctx context.Context) error {
 	for _, k := range w.set.kept {
 		if k.allowed {
 			continue
+		}
+		if k.returns {
+			return w.refuseReturn(ctx, k)
 		}
 		usage, err := w.States.Usage(ctx, w.set.before.Derivation(k.derivation.Name), k.stage)
 		cause := "another step"
