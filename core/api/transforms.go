@@ -263,7 +263,7 @@ type DerivationChange struct {
 	AllowMixed bool `json:"allow_mixed,omitempty"`
 	// Also restart if that deletes state which the source's records may not rebuild.
 	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
-	// Also restart if a stateful derivation or a sink would get the output a second time.
+	// Also restart if a stateful derivation, sink or queue would get the output a second time.
 	AllowDuplicates bool        `json:"allow_duplicates,omitempty"`
 	Skip            *RecordSkip `json:"skip,omitempty"`
 }

@@ -76,7 +76,7 @@ func (a commands) deriveReplay() *cobra.Command {
 windows. Its existing output is kept, and the records from that position are processed and written again.
 
 A replay is refused if it may not rebuild the state: it starts after the earliest record, or the source is
-compacted or has lost records. It is also refused if a stateful derivation or a sink would get the output
+compacted or has lost records. It is also refused if a stateful derivation, sink or queue would get the output
 a second time. To rebuild a chain of derivations, pause them all, purge their outputs, and replay each
 from the first to the last. To keep the results, create another derivation with a new output topic.
 
@@ -109,7 +109,7 @@ a compacted topic after rekey.`,
 	}
 	cmd.Flags().StringVar(&from, "from", "", "start position")
 	cmd.Flags().BoolVar(&change.AllowDataLoss, "allow-data-loss", false, "also delete state that the replay may not rebuild")
-	cmd.Flags().BoolVar(&change.AllowDuplicates, "allow-duplicates", false, "also repeat output that a stateful derivation or a sink has read")
+	cmd.Flags().BoolVar(&change.AllowDuplicates, "allow-duplicates", false, "also repeat output that a stateful derivation, sink or queue has read")
 	cmd.Flags().BoolVar(&change.AllowMixed, "allow-mixed", false, "also replay records that could be exposed, or replace newer rows")
 	completion.Values(cmd, "from", client.Earliest, client.Latest)
 	return cmd
