@@ -15,8 +15,8 @@ var userPackages = strings.Fields(`
 // serverPackages are importable parts of the server and of its tools. Their names may change.
 var serverPackages = strings.Fields(`
 	core/admission core/api/settings core/broker core/consumergroup core/controller core/coordinator core/datadir
-	core/derive core/dispatch core/flow core/httpapi core/httpapi/apitest core/immutable core/kafkaapi core/metadata core/offline
-	core/partition core/peerapi core/placement core/queue core/reassign core/record/recordtest core/recordjson
+	core/derive core/dispatch core/flow core/health core/httpapi core/httpapi/apitest core/immutable core/kafkaapi core/metadata
+	core/offline core/partition core/peerapi core/placement core/queue core/reassign core/record/recordtest core/recordjson
 	core/replica core/replica/replicatest core/rollout core/schema core/statelog core/statelog/statelogtest
 	core/telemetry core/transform core/txn core/witness core/witness/witnesstest
 
