@@ -10,6 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/record"
 )
 
 const (
@@ -127,4 +128,18 @@ func (g *gate) waiting() string {
 		return *cause
 	}
 	return ""
+}
+
+// before is what was fetched of the records before a source offset.
+func before(f partition.Fetched, offset int64) partition.Fetched {
+	kept, end := 0, offset
+	for batch, err := range record.All(f.Batches) {
+		if err != nil || batch.BaseOffset() >= offset {
+			break // what cannot be read is found when it is derived
+		}
+		kept += len(batch)
+		end = max(end, batch.NextOffset())
+	}
+	f.Batches, f.Next = f.Batches[:kept], min(f.Next, end)
+	return f
 }

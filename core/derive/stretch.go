@@ -405,17 +405,3 @@ func (s *stretch) add(topicName string, number int32, e *pipeline.Emitted, sourc
 	}
 	return s.outputs.AddRef(topicName, number, e.Record, int(sourceOffset))
 }
-
-// before is what was fetched of the records before a source offset.
-func before(f partition.Fetched, offset int64) partition.Fetched {
-	kept, end := 0, offset
-	for batch, err := range record.All(f.Batches) {
-		if err != nil || batch.BaseOffset() >= offset {
-			break // what cannot be read is found when it is derived
-		}
-		kept += len(batch)
-		end = max(end, batch.NextOffset())
-	}
-	f.Batches, f.Next = f.Batches[:kept], min(f.Next, end)
-	return f
-}
