@@ -33,12 +33,12 @@ const (
 )
 
 // findPeers lets other brokers connect, and finds out which broker this is. The broker closes the listener; after an
-// error the process ends. See joiner for started.
+// error the process ends. See joiner for started, and invocation for outdated.
 func findPeers(
-	ctx context.Context, cfg config.Config, http net.Listener, sec *security, started func() error,
+	ctx context.Context, cfg config.Config, http net.Listener, sec *security, started func() error, outdated bool,
 ) (peers broker.PeerOptions, id string, err error) {
 	if peers, err = openPeers(cfg, http, sec); err == nil {
-		err = recoverer{cfg, http.(*net.TCPListener), peers, sec}.finishPending(ctx)
+		err = recoverer{cfg, http.(*net.TCPListener), peers, sec}.finishPending(ctx, outdated)
 	}
 	if err == nil {
 		j := joiner{logger: sec.logger, security: sec, size: cfg.ClusterSize, started: started}

@@ -115,19 +115,26 @@ type recoverer struct {
 	security *security
 }
 
-// finishPending recovers a directory that is marked as restored, or whose recovery was interrupted.
+// outdatedAdvice is the reason of a broker that waits after broker.ErrCopiedApart.
+const outdatedAdvice = "the data directories were copied at different times, and this broker waits to recover with " +
+	"the others; if all were restored, start them, and run 'wasmill cluster take-over' on one that is ready; if only " +
+	"this one was, start it with --join and an empty directory"
+
+// finishPending recovers a directory that is outdated or marked as restored, or whose recovery was interrupted.
 // It then removes the secrets from the plan of the last recovery.
-func (r recoverer) finishPending(ctx context.Context) error {
+func (r recoverer) finishPending(ctx context.Context, outdated bool) error {
 	defer func() {
 		if err := offline.TrimRecoveryPlan(vfs.OS(), datadir.At(r.cfg.Data)); err != nil {
 			r.security.logger.Warn("recovered.json may contain secrets and cannot be rewritten; delete it", "error", err)
 		}
 	}()
-	if !offline.RecoveryPending(vfs.OS(), datadir.At(r.cfg.Data)) {
+	if outdated {
+		r.security.logger.Warn(outdatedAdvice)
+	} else if !offline.RecoveryPending(vfs.OS(), datadir.At(r.cfg.Data)) {
 		return nil
 	}
 	var report strings.Builder
-	err := r.run(ctx, offline.RecoveryRequest{}, &report)
+	err := r.run(ctx, offline.RecoveryRequest{Outdated: outdated}, &report)
 	for line := range strings.Lines(report.String()) {
 		r.security.logger.Warn("recovery", "report", strings.TrimSpace(line))
 	}
@@ -157,6 +164,9 @@ func (r recoverer) run(ctx context.Context, request offline.RecoveryRequest, rep
 	waiting := lobby{
 		header: recoveringHeader, value: identity.Broker + " " + r.peers.Address,
 		reason: "this broker is being recovered; its log says which brokers it waits for",
+	}
+	if request.Outdated {
+		waiting.reason = outdatedAdvice
 	}
 	defer waiting.open(r.http, r.security.certificates.HTTP())()
 	o := offline.RecoveryOptions{

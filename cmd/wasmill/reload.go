@@ -44,6 +44,7 @@ type invocation struct {
 	manualTime bool   // as in broker.Options
 	file       string // the configuration file, or empty
 	load       func() (config.Config, error)
+	outdated   bool // the last run has ended with broker.ErrCopiedApart
 }
 
 // outboundReloader applies the outbound settings of a changed configuration file.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/config"
+	"github.com/wasmill/wasmill/core/broker"
 )
 
 // serveCommand runs a broker. The first SIGINT or SIGTERM ends its context, which shuts it down in
@@ -69,7 +71,7 @@ Secrets are encrypted on disk and in backups if --secret-key-file or WASMILL_SEC
 			if cgroupErr != nil && cfg.MemoryLimit == 0 {
 				logger.Warn("cannot read the cgroup memory limit; set --memory-limit if there is one", "error", cgroupErr)
 			}
-			return runBroker(cmd.Context(), cfg, invocation{manualTime, config.FileName(file), load}, logger, s.Out)
+			return superviseBroker(cmd.Context(), cfg, invocation{manualTime: manualTime, file: config.FileName(file), load: load}, logger, s.Out)
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", "YAML file to read (WASMILL_CONFIG)")
@@ -78,6 +80,17 @@ Secrets are encrypted on disk and in backups if --secret-key-file or WASMILL_SEC
 	cmd.Flags().Lookup("manual-time").Hidden = true
 	cmd.MarkFlagsMutuallyExclusive("manual-time", "join")
 	return cmd
+}
+
+// superviseBroker runs a broker, and restarts it for a joint recovery if the directories of its cluster are from different times.
+func superviseBroker(ctx context.Context, cfg config.Config, in invocation, logger *slog.Logger, out io.Writer) error {
+	for {
+		err := runBroker(ctx, cfg, in, logger, out)
+		if !errors.Is(err, broker.ErrCopiedApart) {
+			return err
+		}
+		in.outdated = true
+	}
 }
 
 func newLogger(w io.Writer, cfg config.Config) (*slog.Logger, error) {

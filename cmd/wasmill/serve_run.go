@@ -67,7 +67,7 @@ func runBroker(ctx context.Context, cfg config.Config, in invocation, logger *sl
 		notifySystemd(logger, "READY=1")
 		return announce(out, ln, kafka, cfg)
 	})
-	peers, id, err := findPeers(ctx, cfg, ln, sec, started)
+	peers, id, err := findPeers(ctx, cfg, ln, sec, started, in.outdated)
 	if err != nil {
 		return openError(err, cfg)
 	}
@@ -157,7 +157,7 @@ func awaitEnd(ctx context.Context, cfg config.Config, b *broker.Broker, served <
 	case <-b.Removed():
 		return openError(broker.ErrRemoved, cfg)
 	case <-b.Stale():
-		return openError(broker.ErrStale, cfg)
+		return openError(broker.Operations{Broker: b}.StaleCause(), cfg)
 	}
 }
 

@@ -29,6 +29,7 @@ type BackupDirectory struct {
 	Fingerprint string `json:"fingerprint,omitempty"`
 	// When the directory was created or copied, if the file system records that.
 	CreatedAt time.Time `json:"created_at,omitzero"`
+	Copied    bool      `json:"copied,omitempty"` // It is a copy whose original may still be in use.
 }
 
 // BackupCompletion reports that a complete backup was stored.

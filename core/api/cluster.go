@@ -19,6 +19,9 @@ type Cluster struct {
 	UnderReplicatedTopics []string `json:"under_replicated_topics,omitempty"`
 	// The version of the stored data on which the brokers have agreed.
 	FormatVersion int `json:"format_version,omitempty"`
+	// Directories in the tier store of the clusters that this one was copied from. Retention and purges do not reach their
+	// objects before a take-over.
+	Origins []string `json:"origins,omitempty"`
 }
 
 // Finalized is the response of POST /v1/cluster/finalize.
@@ -30,11 +33,10 @@ type Finalized struct {
 // TakenOver is the response of POST /v1/cluster/take-over.
 type TakenOver struct {
 	Brokers []string `json:"brokers"` // Brokers whose data directories have taken the place of other copies.
-}
-
-// Adopted is the response of POST /v1/cluster/adopt.
-type Adopted struct {
-	Origins []string `json:"origins"` // Directories in the tier store whose objects now belong to the cluster.
+	// Directories in the tier store whose objects now belong to the cluster.
+	Origins []string `json:"origins,omitempty"`
+	// The format version is held, so only tiering and sinks have resumed. Repeat the request after the upgrade is finalized.
+	Held bool `json:"held,omitempty"`
 }
 
 // States of a broker as others see it.

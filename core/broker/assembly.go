@@ -242,6 +242,7 @@ func (a *assembly) start(ctx context.Context) {
 	if a.member.Node != nil {
 		a.changes.Renewals.Listen()
 		a.tasks.Go(a.cluster.WatchCatchUp)
+		a.tasks.Go(a.member.WatchOutdated)
 	}
 	a.cluster.JoinPeers()
 	a.tasks.Go(func() { a.fresh.Lease.Run(a.ctx) })
@@ -255,7 +256,7 @@ func (a *assembly) startBackups() {
 	a.backups = backup.New(&backup.Service{
 		ID: a.id, Peers: a.member.Peers, Directory: a.member.Directory, Catalog: a.catalog, Image: a.meta.Image,
 		Refresh: a.fresh.Refresh, ReadModule: a.files.Get,
-		Topics: a.topics, Loader: a.loader, FS: a.opts.FS, DataDir: a.dir.Root(), Logger: a.logger,
+		Topics: a.topics, Loader: a.loader, FS: a.opts.FS, DataDir: a.dir.Root(), Original: a.origin.Check, Logger: a.logger,
 	})
 	a.tasks.Go(func() { a.backups.Run(a.ctx) })
 }

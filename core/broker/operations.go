@@ -8,8 +8,13 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/custody"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/witness"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
+
+// ErrCopiedApart is an ErrStale after which the broker should wait for a joint recovery; see offline.RecoveryRequest.
+var ErrCopiedApart = witness.ErrCopiedApart
 
 // Operations are the changes of a whole cluster that cannot be undone.
 type Operations struct{ Broker *Broker }
@@ -23,7 +28,7 @@ func (o Operations) Finalize(ctx context.Context) (*api.Finalized, error) {
 	return cluster.Finalizer{Cluster: o.Broker.cluster}.Finalize(ctx)
 }
 
-// TakeOver declares that the brokers' data directories replace all other copies of them. Without force, it refuses to
+// TakeOver declares that the cluster replaces its original and all other copies. Without force, it refuses to
 // replace an original that uses the tier store without a claim.
 func (o Operations) TakeOver(ctx context.Context, force bool) (*api.TakenOver, error) {
 	if err := o.Broker.guard.Allow(ctx, auth.Alter, auth.TheCluster); err != nil {
@@ -33,15 +38,8 @@ func (o Operations) TakeOver(ctx context.Context, force bool) (*api.TakenOver, e
 	return o.Broker.custody.TakeOver(ctx, force)
 }
 
-// Adopt declares that the clusters from which this one was restored are gone, and takes over their objects. force is as
-// for TakeOver.
-func (o Operations) Adopt(ctx context.Context, force bool) (*api.Adopted, error) {
-	if err := o.Broker.guard.Allow(ctx, auth.Alter, auth.TheCluster); err != nil {
-		return nil, err
-	}
-	request.LogCall(ctx, o.Broker.logger, "adoption requested")
-	return o.Broker.custody.Adopt(ctx, force)
-}
+// StaleCause returns ErrStale or ErrCopiedApart once Broker.Stale is closed.
+func (o Operations) StaleCause() error { return o.Broker.member.StaleCause() }
 
 // openOrigin treats a simulated file system as an original, because its files have no identity.
 func (a *assembly) openOrigin() {
@@ -53,10 +51,11 @@ func (a *assembly) openOrigin() {
 }
 
 func (a *assembly) composeCustody() {
-	a.cluster.Original, a.cluster.TierProblem = a.origin.Check, a.tiering.Problem
+	a.cluster.Original, a.cluster.TierProblem, a.cluster.Origins = a.origin.Check, a.tiering.Problem, a.tiering.Origins
+	a.ids.Recoveries = func() int { return metadata.Lineage{Image: a.meta.Image()}.Recoveries() }
 	a.custody = &custody.Service{
 		ID: a.id, Origin: a.origin, Peers: a.member.Peers, Fresh: a.fresh, Brokers: a.cluster.Brokers,
-		Tier: a.tiering, Logger: a.logger,
+		Changes: a.changes, Members: a.member, Tier: a.tiering, Logger: a.logger,
 	}
 	a.connectors.MayDeliver = a.custody.MayDeliver
 }

@@ -62,7 +62,7 @@ func (a *assembly) openTier() (err error) {
 func (a *assembly) composeTiering() {
 	a.topics.HasTierStore = a.tier.Objects != nil
 	ownership := &tiering.Ownership{
-		Store: a.tier, Image: a.meta.Image, Permits: a.meta.Format().Permits,
+		Store: a.tier, Image: a.meta.Image,
 		Propose: a.changes.Propose, Delay: 2 * a.opts.MaintainEvery, Logger: a.logger,
 		Refresh: func(ctx context.Context) error {
 			if err := a.fresh.Refresh(ctx); err != nil {

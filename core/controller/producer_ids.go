@@ -23,6 +23,10 @@ const (
 
 // ProducerIDs allocates producer ids one by one from blocks. Safe for concurrent use.
 type ProducerIDs struct {
+	// Recoveries returns metadata.Lineage.Recoveries, if it is set. A block from before a recovery is discarded, because
+	// another copy of the cluster may have issued its ids.
+	Recoveries func() int
+
 	propose Propose
 	block   chan idBlock // holds the current block while no call has it
 }
@@ -33,6 +37,8 @@ type Propose func(context.Context, metadata.Command) (metadata.Result, error)
 type idBlock struct {
 	next int64
 	left int32
+
+	recoveries int // when it was requested
 }
 
 // NewProducerIDs allocates blocks through propose.
@@ -53,14 +59,18 @@ func (p *ProducerIDs) Next(ctx context.Context) (int64, error) {
 		return 0, errcode.New(errcode.RequestTimedOut, "allocate a producer id: %w", ctx.Err())
 	}
 	defer func() { p.block <- b }()
-	if b.left == 0 {
+	recoveries := 0
+	if p.Recoveries != nil {
+		recoveries = p.Recoveries()
+	}
+	if b.left == 0 || b.recoveries != recoveries {
 		r, err := p.propose(ctx, metadata.AllocateProducerIDs{
 			Count: producerIDBlock, From: leastFirstProducerID + rand.Int64N(mostFirstProducerID-leastFirstProducerID),
 		})
 		if err != nil {
 			return 0, fmt.Errorf("allocate a producer id: %w", err)
 		}
-		b = idBlock{r.FirstProducerID, r.ProducerIDs}
+		b = idBlock{r.FirstProducerID, r.ProducerIDs, recoveries}
 	}
 	id := b.next
 	b.next++

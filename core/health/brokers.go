@@ -9,7 +9,10 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 )
 
-const maxListedTopics = 10
+const (
+	maxListedTopics = 10
+	takeOver        = "If the original will never run again, run 'wasmill cluster take-over --yes'."
+)
 
 func ofBroker(id string) problem { return problem{Kind: api.ProblemOfBroker, Name: id} }
 
@@ -47,6 +50,9 @@ func (r *report) examineCluster(c *api.Cluster) {
 	}
 	if c.Leaderless > 0 && !alone {
 		r.fail(cluster, plural(c.Leaderless, "partition")+" without a leader: no writes until a majority of the replicas are available", "")
+	}
+	if len(c.Origins) > 0 {
+		r.warn(cluster, "it was restored from a copy, and retention and purges do not reach the original's objects in the tier store", takeOver)
 	}
 	*r = append(*r, Obstacles(c)...)
 	if behind > 0 {
@@ -95,6 +101,9 @@ func (r *report) examineCondition(b api.Broker) {
 		r.fail(p, "its disk is full", "Free space, delete topics or lower their retention.")
 	} else if b.DiskProblem != "" {
 		r.fail(p, "its disk is "+b.DiskProblem, "See the broker's log.")
+	}
+	if b.Copied {
+		r.warn(p, "it runs on a copy of its data directory, so it neither uses the tier store nor delivers to sinks", takeOver)
 	}
 	if b.TierError != "" {
 		r.fail(problem{Kind: api.ProblemOfTierStore, Name: "broker " + b.ID}, b.TierError, "")

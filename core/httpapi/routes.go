@@ -328,7 +328,6 @@ func lifecycleRoutes(b *broker.Broker) []*wire.Route {
 	return onlyIf(b != nil, []*wire.Route{
 		{Method: post, Pattern: "/v1/cluster/finalize", Handle: h.Finalize},
 		{Method: post, Pattern: "/v1/cluster/take-over", Handle: h.TakeOver, Query: true},
-		{Method: post, Pattern: "/v1/cluster/adopt", Handle: h.Adopt, Query: true},
 	})
 }
 

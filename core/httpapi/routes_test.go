@@ -50,7 +50,7 @@ func TestRepeatedParametersAreRefused(t *testing.T) {
 	ts := serveBroker(t, Options{}, openBroker(t, broker.Options{}))
 	ts.want(http.StatusCreated, ts.post("/v1/topics", mediaJSON, `{"name":"t"}`))
 	for _, a := range []answer{
-		ts.get("/subjects?subjectPrefix=a&subjectPrefix=b"), ts.post("/v1/cluster/adopt?force=false&force=true", mediaJSON, ""),
+		ts.get("/subjects?subjectPrefix=a&subjectPrefix=b"), ts.post("/v1/cluster/take-over?force=false&force=true", mediaJSON, ""),
 		ts.get("/v1/derivations/d/state?key=a&key=b"), ts.get("/v1/topics/t/records?offset=0&offset=1"),
 		ts.post("/v1/topics/t/records?partition=0&partition=1", "text/plain", "v"),
 	} {

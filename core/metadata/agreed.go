@@ -107,6 +107,7 @@ var agreedSince = map[string]map[int]int{
 	"advance_failback":      {1: 19},
 	"mark_tier_store":       {1: 13},
 	"adopt_objects":         {1: 14},
+	"take_over":             {1: 21},
 	"finish_restore":        {1: 14},
 	"note_routes":           {1: 15},
 	"note_end":              {1: 15},

@@ -50,6 +50,7 @@ var decoders = map[string]func([]byte) (Command, error){
 	"advance_failback":      decodeAs[AdvanceFailback],
 	"mark_tier_store":       decodeAs[MarkTierStore],
 	"adopt_objects":         decodeAs[AdoptObjects],
+	"take_over":             decodeAs[TakeOver],
 	"finish_restore":        decodeAs[FinishRestore],
 	"order_rows":            decodeAs[OrderRows],
 	"note_routes":           decodeAs[NoteRoutes],

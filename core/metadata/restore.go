@@ -26,7 +26,7 @@ type Restoration struct {
 // Restore returns the metadata of a new cluster that has the contents of old, but none of its brokers and no id.
 // Its connectors are halted, because the original may still run them. Rename completes it.
 func Restore(old *Image, r Restoration) (*Image, error) {
-	next := *Connectors{old}.halted("the cluster was restored from a backup; make sure that the original no longer runs it, then resume it")
+	next := *Connectors{old}.halted(haltedByRestore + " from a backup; resume it, or run wasmill cluster take-over if the original is gone")
 	next.clusterID, next.firstBroker, next.brokers = "", "", immutable.Map[string, *Broker]{}
 	next.topics, next.topicsByID = immutable.Map[string, *Topic]{}, immutable.Map[TopicID, *Topic]{}
 	for _, directory := range (Lineage{old}).countersBelow(counterKey("tier", "")) { // it needs none of their objects

@@ -257,7 +257,7 @@ func TestCommandGolden(t *testing.T) {
 	commands = append(commands, encodingCommands()...)
 	commands = append(commands, connectorCommands()...)
 	commands = append(commands, Extend(CreateTopic{Name: "t", Config: map[string]string{keyRemote: "true"}}), MarkTierStore{Directory: "c", Mark: 7})
-	commands = append(commands, AdoptObjects{Directory: "c", Origin: "b"})
+	commands = append(commands, AdoptObjects{Directory: "c", Origin: "b"}, TakeOver{Copy: 7, Directory: "c-7"})
 	commands = append(commands, CreateTopic{Name: "t", Restoring: "backup/t"}, FinishRestore{Topic: 1})
 	commands = append(commands, AlterTopic{Name: "t", Partitions: 3, Ends: []int64{7, 0}}, NoteRoutes{ID: 1, Topics: []string{"t"}})
 	commands = append(commands, NoteStrays{ID: 1, Version: 2, Found: "no key"})

@@ -28,30 +28,35 @@ func Successor(image *Image, clusterID string, brokers []*Broker, topics []*Topi
 	}
 	b.Version++
 	b.ClusterID, b.Brokers, b.Topics = clusterID, brokers, topics
-	b.NextTopicID += successorIDGap
-	b.NextDerivationID += successorIDGap
-	for key := range b.Counters {
-		if countsVersions(key) {
-			b.Counters[key] += successorVersionGap
-		}
-	}
-	if b.AgreedVersion >= ConnectorVersion {
-		b.LastConnectorID += successorIDGap
-	}
-	if b.NextProducerID > 0 {
-		b.NextProducerID += successorProducerGap
-	}
-	if b.Access != nil {
-		for n := range b.Access.ProducerRanges {
-			r := &b.Access.ProducerRanges[n]
-			r.Next = r.First + ownedRange
-		}
-	}
 	next, err := b.image()
 	if err != nil {
 		return nil, fmt.Errorf("derive the metadata of cluster %s: %w", clusterID, err)
 	}
+	next.skipIssued()
 	return next, nil
+}
+
+// skipIssued leaves the gaps in an image, which must belong to the caller.
+func (i *Image) skipIssued() {
+	i.nextTopic += successorIDGap
+	i.nextDerived += successorIDGap
+	for key, last := range i.counters.All() {
+		if countsVersions(key) {
+			i.counters = i.counters.With(key, last+successorVersionGap)
+		}
+	}
+	if i.agreed >= ConnectorVersion {
+		i.lastConnector += successorIDGap
+	}
+	if i.producerIDs.next > 0 {
+		i.producerIDs.next += successorProducerGap
+	}
+	access := *i.access
+	access.producers = slices.Clone(access.producers)
+	for n, r := range access.producers {
+		access.producers[n].Next = r.First + ownedRange
+	}
+	i.access = &access
 }
 
 // countsVersions reports whether a key of Image.counters holds the last version of a name.
@@ -92,7 +97,7 @@ func (l Lineage) skipped(gap uint64) uint64 {
 // copyCounter is a key of Image.counters.
 var copyCounter = counterKey("cluster", "copy")
 
-// Copy tells a file copy of a single broker from its original, whose cluster id it keeps. It is 0 for an original.
+// Copy tells a cluster from an ancestor whose id it has kept. It is 0 for an original.
 func (l Lineage) Copy() uint64 { return l.Image.counters.Get(copyCounter) }
 
 // Copied returns an image whose Copy is a new, random number.
@@ -116,7 +121,12 @@ func ancestorCounter(name string) string { return counterKey("ancestor", name) }
 // Recovered returns an image with one more recovery, which continues the cluster of parent. Its connectors are halted,
 // because the request that paused or changed one may be among the lost changes, and the original of a copy may still run.
 func (l Lineage) Recovered(parent *Image) *Image {
-	next := *Connectors(l).halted("the cluster was recovered and may have lost recent changes; check its definition, then resume it")
-	next.counters = next.counters.With(recoveriesCounter, uint64(l.Recoveries())+1).With(ancestorCounter(Lineage{parent}.Name()), 1)
+	next := *Connectors(l).halted(haltedByRecovery + " and may have lost recent changes; check its definition, then resume it")
+	next.continueFrom(Lineage{parent}.Name())
 	return &next
+}
+
+// continueFrom counts a recovery from the cluster with a Lineage.Name. The image must belong to the caller.
+func (i *Image) continueFrom(parent string) {
+	i.counters = i.counters.With(recoveriesCounter, uint64(Lineage{i}.Recoveries())+1).With(ancestorCounter(parent), 1)
 }

@@ -319,7 +319,7 @@ func TestCopyDeletesNothingOfItsOriginal(t *testing.T) {
 	p := openTiered(t, &copied, b)
 	defer copied.close(p.Partition)
 	p.fill(7)
-	if e := wantCode(t, p.settle(), errcode.DirectoryCopied); !strings.Contains(e.Detail, "RESTORED") {
+	if e := wantCode(t, p.settle(), errcode.DirectoryCopied); !strings.Contains(e.Detail, "take-over") {
 		t.Error(e)
 	}
 	p.cluster.Name = "recovered"

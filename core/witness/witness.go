@@ -29,6 +29,13 @@ import (
 var ErrStale = errors.New("the data directory is an outdated copy: other brokers have seen this broker with newer " +
 	"data, or were recovered without it")
 
+// ErrCopiedApart is an ErrStale whose evidence comes from another directory and not from a running process. That directory
+// may be a later copy, as when each broker is restored from a snapshot of its own.
+var ErrCopiedApart = fmt.Errorf("%w; the directories of all brokers may be copies from different times", ErrStale)
+
+// OutdatedSuffix follows the cluster id in the handshake of a broker that waits for a recovery after ErrCopiedApart.
+const OutdatedSuffix = "/outdated"
+
 const (
 	exchangeEvery   = time.Second
 	exchangeTimeout = 500 * time.Millisecond
@@ -63,6 +70,8 @@ type message struct {
 	Began     sighting `json:"began"`
 	Epoch     uint64   `json:"epoch"`
 	You       peer     `json:"you"`
+	// Recalled means that an earlier run has seen You.Seen.
+	Recalled bool `json:"recalled,omitempty"`
 }
 
 // Options open a Witness. All are required.
@@ -89,7 +98,9 @@ type Witness struct {
 
 	mu        sync.Mutex // covers the fields below, and the closing of stale
 	state     state
-	confirmed bool // another broker has seen the present epoch
+	confirmed bool            // another broker has seen the present epoch
+	met       map[string]bool // the brokers whose peer.Seen is from this run
+	cause     error           // set before stale is closed
 }
 
 // Open reads the epochs. A broker that has always been alone has no file, and gets none.
@@ -98,27 +109,35 @@ func Open(o Options) (*Witness, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", o.File, err)
 	}
-	return &Witness{options: o, began: sighting{rand.Text(), s.Epoch}, stale: make(chan struct{}), saved: s.clone(), state: s}, nil
+	return &Witness{
+		options: o, began: sighting{rand.Text(), s.Epoch}, stale: make(chan struct{}), saved: s.clone(), state: s,
+		met: map[string]bool{},
+	}, nil
 }
 
 // Stale is closed when the directory turns out to be stale.
 func (w *Witness) Stale() <-chan struct{} { return w.stale }
 
-// Err is ErrStale once Stale is closed, and nil before.
+// Err is ErrStale or ErrCopiedApart once Stale is closed, and nil before.
 func (w *Witness) Err() error {
 	select {
 	case <-w.stale:
-		return ErrStale
+		return w.cause
 	default:
 		return nil
 	}
 }
 
 // MarkStale closes Stale, for other evidence than epochs.
-func (w *Witness) MarkStale() {
+func (w *Witness) MarkStale(cause error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.markStaleLocked(cause)
+}
+
+func (w *Witness) markStaleLocked(cause error) {
 	if w.Err() == nil {
+		w.cause = cause
 		close(w.stale)
 	}
 }
@@ -243,7 +262,7 @@ func (w *Witness) Answer(from string, call []byte) ([]byte, error) {
 func (w *Witness) messageTo(id string) []byte {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	text, _ := json.Marshal(message{w.options.Directory, w.began, w.state.Epoch, w.state.Peers[id]}) // plain fields
+	text, _ := json.Marshal(message{w.options.Directory, w.began, w.state.Epoch, w.state.Peers[id], !w.met[id]}) // plain fields
 	return text
 }
 
@@ -255,12 +274,14 @@ func (w *Witness) receive(from string, text []byte) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if p, known := w.state.Peers[from]; known && p.Directory == m.Directory && !p.Seen.outdates(m.Began) && m.Epoch >= p.Seen.Epoch {
-		w.state.Peers[from] = peer{p.Member, sighting{m.Began.Run, m.Epoch}}
+		w.state.Peers[from], w.met[from] = peer{p.Member, sighting{m.Began.Run, m.Epoch}}, true
 	}
 	switch {
 	case m.You.Directory != w.options.Directory || w.Err() != nil:
+	case m.You.Seen.outdates(w.began) && m.Recalled:
+		w.markStaleLocked(ErrCopiedApart)
 	case m.You.Seen.outdates(w.began):
-		close(w.stale)
+		w.markStaleLocked(ErrStale)
 	case m.You.Seen == sighting{w.began.Run, w.state.Epoch}:
 		w.confirmed = true
 	}

@@ -69,7 +69,7 @@ func TestOnlyCopiesAreStale(t *testing.T) {
 
 const (
 	goldenFile    = `{"epoch":7,"peers":{"2":{"directory":"b","address":"h:1","seen":{"run":"s","epoch":3}}}}` + "\n"
-	goldenMessage = `{"directory":"a","began":{"run":"r","epoch":7},"epoch":7,"you":{"directory":"b","address":"h:1","seen":{"run":"s","epoch":3}}}`
+	goldenMessage = `{"directory":"a","began":{"run":"r","epoch":7},"epoch":7,"you":{"directory":"b","address":"h:1","seen":{"run":"s","epoch":3}},"recalled":true}`
 )
 
 func TestGolden(t *testing.T) {

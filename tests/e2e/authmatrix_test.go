@@ -43,7 +43,7 @@ var routeRules = map[string][2]string{
 
 	"GET /v1/activity": {observers}, "GET /v1/cluster": {observers}, "GET /v1/brokers": {observers}, "POST /v1/brokers": {admins, `{}`},
 	"POST /v1/cluster/rebalance": {operators}, "POST /v1/cluster/repair": {operators},
-	"POST /v1/cluster/finalize": {operators}, "POST /v1/cluster/take-over": {operators}, "POST /v1/cluster/adopt": {operators},
+	"POST /v1/cluster/finalize": {operators}, "POST /v1/cluster/take-over": {operators},
 	"PATCH /v1/brokers/x": {operators, `{"draining":true}`}, "DELETE /v1/brokers/x": {operators},
 
 	"POST /v1/backup/sessions": {superuser}, "POST /v1/backup/sessions/x/renew": {superuser},

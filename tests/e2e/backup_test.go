@@ -46,7 +46,7 @@ func obey(t *testing.T, b *harness.Broker, commands []string, backup string) *ha
 			continue
 		}
 		cmd := exec.CommandContext(deadline(t), "sh", "-ec", paths.Replace(command))
-		cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(wasmill)+":"+os.Getenv("PATH"))
+		cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(wasmill)+":"+os.Getenv("PATH"), "WASMILL_SERVER="+b.URL)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", command, err, out)
 		}

@@ -59,13 +59,19 @@ func (b broker) awaitStatus(text string) {
 	})
 }
 
-// takeOver waits until the claims of the other copy have expired.
-func (b broker) takeOver() {
+func (b broker) expectTakeOverAdvice(want bool) {
 	b.t.Helper()
 	harness.Eventually(b.t, patience, func(context.Context) error {
-		_, err := client.Operations{Client: b.client}.TakeOver(b.t.Context(), client.ReplaceOptions{})
-		return err
+		if r := harness.Run(b.t, nil, "status", "--server", b.URL); strings.Contains(r.Stdout, "take-over") != want {
+			return fmt.Errorf("status prints %s%s", r.Stdout, r.Stderr)
+		}
+		return nil
 	})
+}
+
+func (b broker) takeOver() {
+	b.t.Helper()
+	wasmill(b.t, nil, "cluster", "take-over", "--yes", "--server", b.URL)
 }
 
 func expectObjects(t *testing.T, store *harness.Store, want map[string]int64) {
@@ -154,40 +160,61 @@ func TestMovedDirectoryTakesOver(t *testing.T) {
 	moved = start(t, store, harness.Options{Data: moved.Data, Args: allow})
 	replaced := start(t, store, harness.Options{Data: data, Args: allow})
 	replaced.write(perMiB, perMiB+1)
-	replaced.awaitTierError("another copy")
+	replaced.awaitTierError("has taken over")
 	replaced.awaitStatus(`"what": "sink"`)
 	moved.write(perMiB+1, 2*perMiB)
 	moved.awaitRemote(2 * perMiB)
 	moved.expect(0, 2*perMiB)
 }
 
-func TestTakeOverNeedsTheStoreAndACurrentCopy(t *testing.T) {
+func TestTakeOverNeedsTheStoreAndAStoppedOriginal(t *testing.T) {
 	slow(t)
 	store := harness.NewStore(t)
 	data := stoppedOriginal(t, store)
 	copied, original := copyOf(t, data), start(t, store, harness.Options{Data: data})
-	for _, from := range []int64{perMiB, 2 * perMiB} {
-		original.write(from, from+perMiB)
-		original.awaitRemote(from + perMiB)
-	}
-	original.Stop(t)
-	awaitRefusal := func(b *harness.Broker, text string) {
-		harness.Eventually(t, patience, func(context.Context) error { // until the original's claim has expired
-			r := harness.Run(t, nil, "cluster", "take-over", "--yes", "--server", b.URL)
-			if r.Code == 0 {
-				t.Fatalf("the take-over succeeds: %s", r.Stdout)
-			}
-			if !strings.Contains(r.Stderr, text) {
-				return errors.New(r.Stderr)
-			}
-			return nil
-		})
+	original.write(perMiB, 2*perMiB)
+	original.awaitRemote(2 * perMiB)
+	for text, store := range map[string]*harness.Store{"--tier-store": nil, "is running": store} {
+		b := start(t, store, harness.Options{Data: copied})
+		if r := harness.Run(t, nil, "cluster", "take-over", "--yes", "--server", b.URL); r.Code == 0 || !strings.Contains(r.Stderr, text) {
+			t.Fatalf("exit code %d, want a refusal with %q: %s%s", r.Code, text, r.Stdout, r.Stderr)
+		}
 		b.Stop(t)
 	}
-	awaitRefusal(harness.Start(t, harness.Options{Data: copied}), "--tier-store")
-	outdated := start(t, store, harness.Options{Data: copied})
-	outdated.expect(0, perMiB)
-	awaitRefusal(outdated.Broker, "newer than the partition")
+	original.write(2*perMiB, 3*perMiB)
+	original.awaitRemote(3 * perMiB)
+	original.expect(0, 3*perMiB)
+}
+
+func TestTakeOverNeedsNoRetiredStore(t *testing.T) {
+	slow(t)
+	store := harness.NewStore(t)
+	b := start(t, store, harness.Options{Data: stoppedOriginal(t, store)})
+	b.deleteTopic(store, nil)
+	b.Stop(t)
+	b = start(t, nil, harness.Options{Data: copyOf(t, b.Data)})
+	b.expectTakeOverAdvice(true)
+	b.takeOver()
+	b.expectTakeOverAdvice(false)
+}
+
+// A held format version cannot record the take-over, but must not keep a moved broker from tiering.
+func TestTakeOverWithAHeldFormatVersion(t *testing.T) {
+	slow(t)
+	store, o := harness.NewStore(t), harness.Options{Args: []string{"--hold-format-version", "20"}}
+	b := start(t, store, o)
+	b.createTopic()
+	b.write(0, perMiB)
+	b.awaitRemote(perMiB)
+	b.Stop(t)
+	o.Data = copyOf(t, b.Data)
+	b = start(t, store, o)
+	if r := harness.Run(t, nil, "cluster", "take-over", "--yes", "--server", b.URL); r.Code != 0 || !strings.Contains(r.Stdout, "finalize") {
+		t.Fatalf("exit code %d: %s%s", r.Code, r.Stdout, r.Stderr)
+	}
+	b.write(perMiB, 2*perMiB)
+	b.awaitRemote(2 * perMiB)
+	b.expect(0, 2*perMiB)
 }
 
 // One member's copy follows the original members. Copies of all members have nobody to follow.
@@ -270,13 +297,9 @@ func TestAdoptionLetsPurgesReachTheOrigin(t *testing.T) {
 			origin, _, _ := strings.Cut(slices.Collect(maps.Keys(inherited))[0], "/")
 
 			b := start(t, store, harness.Options{Data: restored})
-			harness.Eventually(t, patience, func(context.Context) error { // until the original's claim has expired
-				adopted, err := client.Operations{Client: b.client}.Adopt(t.Context(), client.ReplaceOptions{})
-				if err == nil && !slices.Equal(adopted.Origins, []string{origin}) {
-					t.Fatalf("adopted %q, want %s", adopted.Origins, origin)
-				}
-				return err
-			})
+			b.expectTakeOverAdvice(kind == "file copy")
+			b.takeOver()
+			b.expectTakeOverAdvice(false)
 			awaitOrigin := func(remains func(name string) bool) {
 				harness.Eventually(t, patience, func(context.Context) error {
 					for name := range store.Objects() {

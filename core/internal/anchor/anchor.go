@@ -1,8 +1,8 @@
 // Package anchor tells a file copy of a directory from its original.
 //
-// An anchor is a file that contains its own inode number and birth time. Copying the file preserves its content but not
-// those attributes. Renaming the directory, changing its owner or attaching its disk to another machine preserves both.
-// So does a block-level snapshot, which an anchor therefore cannot detect.
+// An anchor is a file that contains its own attributes. Copying the file preserves its content but not all of those.
+// Renaming the directory, changing its owner or attaching its disk to another machine preserves them. So does a
+// block-level snapshot, which an anchor therefore cannot detect.
 package anchor
 
 import (
@@ -16,18 +16,27 @@ import (
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
-// Identity tells a file from its copies, and is the content of an anchor. An attribute that the system does not report is 0.
+// Identity tells a file from its copies, and is the content of an anchor. An attribute is 0 if the system does not report
+// it, or may change it in a restart.
 type Identity struct {
-	Inode  uint64 `json:"inode"`
-	BornAt int64  `json:"born_at"` // Unix nanoseconds
+	Inode      uint64 `json:"inode"`
+	BornAt     int64  `json:"born_at"`               // Unix nanoseconds
+	ModifiedAt int64  `json:"modified_at,omitempty"` // Unix nanoseconds
+	Links      uint64 `json:"links,omitempty"`
 }
 
-// matches prefers the birth time, because a new file can reuse an inode, and some file systems renumber theirs.
-func (id Identity) matches(other Identity) bool {
-	if id.BornAt != 0 && other.BornAt != 0 {
-		return id.BornAt == other.BornAt
+// matches compares the best attribute that both have; a new file can reuse an inode. The last resort misses a copy that
+// preserves both exact times and hard links.
+func (id Identity) matches(actual Identity) bool {
+	switch {
+	case id == Identity{}: // see Inherit
+		return false
+	case id.BornAt != 0 && actual.BornAt != 0:
+		return id.BornAt == actual.BornAt
+	case id.Inode != 0 && actual.Inode != 0:
+		return id.Inode == actual.Inode
 	}
-	return id.Inode == other.Inode
+	return (id.ModifiedAt == 0 || id.ModifiedAt == actual.ModifiedAt) && actual.Links >= id.Links
 }
 
 // Copied reports whether the anchor was written in another place. An anchor that cannot be read counts as copied. If
@@ -80,7 +89,20 @@ func Inherit(name, first string, lastUse func() time.Time) error {
 }
 
 // Set makes the directory an original.
-func Set(name string) error { return replace(name, Identify) }
+func Set(name string) error {
+	return replace(name, func(temporary string) (Identity, error) {
+		id, err := Identify(temporary)
+		if id.BornAt != 0 || id.Inode != 0 {
+			return Identity{Inode: id.Inode, BornAt: id.BornAt}, err
+		}
+		_ = os.Remove(name + linkSuffix)        // there is none at first
+		_ = os.Link(temporary, name+linkSuffix) // some file systems have no hard links
+		return Identify(temporary)
+	})
+}
+
+// linkSuffix names a hard link to an anchor that has neither an inode number nor a birth time.
+const linkSuffix = ".link"
 
 // replace writes an anchor atomically and durably.
 func replace(name string, identify func(string) (Identity, error)) error {
@@ -92,6 +114,9 @@ func replace(name string, identify func(string) (Identity, error)) error {
 	id, err := identify(temporary)
 	if err == nil {
 		err = json.NewEncoder(f).Encode(id)
+	}
+	if err == nil && id.ModifiedAt != 0 { // after a sync, because a delayed write would change the time again
+		err = errors.Join(f.Sync(), os.Chtimes(temporary, time.Time{}, time.Unix(0, id.ModifiedAt)))
 	}
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err

@@ -84,11 +84,17 @@ func TestMatches(t *testing.T) {
 		recorded, actual Identity
 		want             bool
 	}{
-		{"same", Identity{1, 100}, Identity{1, 100}, true},
-		{"inode reused", Identity{1, 100}, Identity{1, 200}, false},
-		{"inode renumbered", Identity{1, 100}, Identity{2, 100}, true},
-		{"no birth time", Identity{1, 100}, Identity{1, 0}, true},
-		{"no birth time, other inode", Identity{1, 0}, Identity{2, 0}, false},
+		{"same", Identity{Inode: 1, BornAt: 100}, Identity{Inode: 1, BornAt: 100}, true},
+		{"inode reused", Identity{Inode: 1, BornAt: 100}, Identity{Inode: 1, BornAt: 200}, false},
+		{"inode renumbered", Identity{Inode: 1, BornAt: 100}, Identity{Inode: 2, BornAt: 100}, true},
+		{"no birth time", Identity{Inode: 1, BornAt: 100}, Identity{Inode: 1, BornAt: 0}, true},
+		{"no birth time, other inode", Identity{Inode: 1, BornAt: 0}, Identity{Inode: 2, BornAt: 0}, false},
+		{"restart under gVisor", Identity{ModifiedAt: 7, Links: 2}, Identity{ModifiedAt: 7, Links: 2}, true},
+		{"upgrade under gVisor", Identity{Inode: 1}, Identity{ModifiedAt: 7, Links: 1}, true},
+		{"first start under gVisor", Identity{Inode: 1, BornAt: 100}, Identity{ModifiedAt: 7, Links: 1}, true},
+		{"copy with other times", Identity{ModifiedAt: 7, Links: 2}, Identity{ModifiedAt: 8, Links: 2}, false},
+		{"copy without the link", Identity{ModifiedAt: 7, Links: 2}, Identity{ModifiedAt: 7, Links: 1}, false},
+		{"copy of an earlier release", Identity{}, Identity{ModifiedAt: 7, Links: 1}, false},
 	} {
 		if got := tt.recorded.matches(tt.actual); got != tt.want {
 			t.Errorf("%s: %v", tt.name, got)

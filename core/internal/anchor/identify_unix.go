@@ -3,16 +3,21 @@
 package anchor
 
 import (
-	"fmt"
-
-	"golang.org/x/sys/unix"
+	"os"
+	"syscall"
 )
 
 // Identify returns the identity of a file.
 func Identify(name string) (Identity, error) {
-	var s unix.Stat_t
-	if err := unix.Stat(name, &s); err != nil {
-		return Identity{}, fmt.Errorf("stat %s: %w", name, err)
+	info, err := os.Stat(name)
+	if err != nil {
+		return Identity{}, err
 	}
-	return Identity{Inode: s.Ino, BornAt: birthTime(name)}, nil
+	s := info.Sys().(*syscall.Stat_t)
+	id := Identity{BornAt: birthTime(name), ModifiedAt: info.ModTime().UnixNano()}
+	id.Links = uint64(s.Nlink) //nolint:unconvert // its type depends on the platform
+	if keepsInodes(name) {
+		id.Inode = s.Ino
+	}
+	return id, nil
 }

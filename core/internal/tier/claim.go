@@ -62,11 +62,13 @@ type claim struct {
 	held      bool          // this process has held the claim, and has not seen it contested
 	renewedAt time.Time
 	provedAt  time.Time
-	proof     error // the result at provedAt
+	provedFor string           // a Cluster.Name
+	proof     error            // the result at provedAt
+	seen      map[string]token // by name, the unexpired claims of other processes that Adoptable has found
 }
 
 func newClaim(s *Store, o ClaimOptions) *claim {
-	return &claim{ClaimOptions: o, store: s, run: 1 + rand.Uint64N(1<<52), turn: make(chan struct{}, 1)}
+	return &claim{ClaimOptions: o, store: s, run: 1 + rand.Uint64N(1<<52), turn: make(chan struct{}, 1), seen: map[string]token{}}
 }
 
 func (c *claim) name(cluster Cluster) string {
@@ -96,11 +98,11 @@ func (s *Store) prove(ctx context.Context, cluster Cluster) error {
 		return err
 	}
 	defer unlock()
-	if time.Since(c.provedAt) < min(cluster.Delay/8, time.Second) {
+	if c.provedFor == cluster.Name && time.Since(c.provedAt) < min(cluster.Delay/8, time.Second) {
 		return c.proof
 	}
 	if err = c.proveLocked(ctx, cluster); ctx.Err() == nil {
-		c.provedAt, c.proof = time.Now(), err
+		c.provedAt, c.provedFor, c.proof = time.Now(), cluster.Name, err
 	}
 	return err
 }
@@ -121,8 +123,7 @@ func (c *claim) proveLocked(ctx context.Context, cluster Cluster) error {
 		return c.renewLocked(ctx, cluster, stored.token)
 	}
 	return errcode.New(errcode.DirectoryCopied, "another copy of this broker's data directory has used the tier store, so nothing is uploaded "+
-		"or deleted; stop the other copy and run wasmill cluster take-over, or restart with a file RESTORED in each data "+
-		"directory to run beside it%s", suffixOf(err))
+		"or deleted; if the other copy will never run again, run wasmill cluster take-over%s", suffixOf(err))
 }
 
 func suffixOf(err error) string {
@@ -150,7 +151,7 @@ func (c *claim) readLocked(ctx context.Context, cluster Cluster) (stored claimOb
 	return stored, found, err
 }
 
-// loadLocked treats a damaged file as an empty one, so that TakeOver replaces it.
+// loadLocked treats a damaged file as an empty one, so that Seize replaces it.
 func (c *claim) loadLocked() error {
 	if c.tokens != nil {
 		return nil
@@ -201,51 +202,20 @@ func (c *claim) renewLocked(ctx context.Context, cluster Cluster, current token)
 	return nil
 }
 
-// TakeOverStep is a request for Store.TakeOver.
-type TakeOverStep struct {
-	Apply bool `json:"apply"` // otherwise only check
-	Force bool `json:"force"` // accept an original without a claim
-}
+// Run identifies the claims of this process.
+func (s *Store) Run() uint64 { return s.claim.run }
 
-// TakeOver gives this broker its claim, whichever copy of the data directory has held it. It fails while the holder is
-// running. taken is false if there is nothing to take.
-func (s *Store) TakeOver(ctx context.Context, cluster Cluster, step TakeOverStep) (taken bool, _ error) {
-	if s.Objects == nil {
-		return false, errNoStore
-	}
+// Seize gives this broker its claim, whichever copy of the data directory has held it. Adoptable must precede it.
+func (s *Store) Seize(ctx context.Context, cluster Cluster) error {
 	c := s.claim
 	unlock, err := c.lock(ctx)
 	if err != nil {
-		return false, err
+		return err
 	}
 	defer unlock()
-	stored, found, err := c.readLocked(ctx, cluster)
-	if err == nil && !found && !step.Force && c.Original() != nil {
-		err = errNoClaim(cluster.Name)
-	}
-	if err != nil || !found || c.knows(stored.token) && c.Original() == nil {
-		return false, err
-	}
-	if stored.Run == c.run && c.knows(stored.token) { // an earlier attempt has failed after this step
-		return true, nil
-	}
-	if err := stored.checkExpired(c.name(cluster)); err != nil || !step.Apply {
-		return true, err
+	if _, _, err := c.readLocked(ctx, cluster); err != nil {
+		return err
 	}
 	c.provedAt = time.Time{}
-	return true, c.renewLocked(ctx, cluster, token{})
-}
-
-func (o claimObject) checkExpired(name string) error {
-	if left := time.Until(o.Until); left > 0 {
-		return errcode.New(errcode.DirectoryCopied, "the original may still be running, because it has recently renewed the object %s in the "+
-			"tier store; stop it, and retry in %v", name, left.Truncate(time.Second)+time.Second)
-	}
-	return nil
-}
-
-// errNoClaim is the refusal to replace an original whose state the store does not show.
-func errNoClaim(cluster string) error {
-	return errcode.New(errcode.DirectoryCopied, "cannot verify that the original has stopped, because it has no claim in %s of the tier "+
-		"store, as in release 0.4.0 or before the first upload; make sure that it will never run again, then add --force", cluster)
+	return c.renewLocked(ctx, cluster, token{})
 }

@@ -2,9 +2,9 @@ package tier
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -73,6 +73,14 @@ func TestOutdatedSnapshotLeavesTheOriginalAlone(t *testing.T) {
 	})
 }
 
+// takeOver takes the claim in the cluster's own directory.
+func (p process) takeOver() error {
+	if _, err := p.Adoptable(p.t.Context(), Successor{Directories: []string{claimed.Name}, Runs: []uint64{p.Run()}}); err != nil {
+		return err
+	}
+	return p.Seize(p.t.Context(), claimed)
+}
+
 func TestCurrentSnapshotStopsBothUntilATakeOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		original := firstProcess(t)
@@ -83,17 +91,19 @@ func TestCurrentSnapshotStopsBothUntilATakeOver(t *testing.T) {
 		clone.expect(false)
 		original.expect(false)
 
-		if taken, err := original.TakeOver(t.Context(), claimed, TakeOverStep{Apply: true}); !taken || err != nil {
-			t.Fatal(taken, err)
-		}
+		check(t, original.takeOver())
 		clone.expect(false)
 		original.expect(true)
-		if _, err := clone.TakeOver(t.Context(), claimed, TakeOverStep{Apply: true}); !errcode.Is(err, errcode.DirectoryCopied) {
+		if err := clone.takeOver(); !errcode.Is(err, errcode.RequestTimedOut) {
+			t.Fatalf("a take-over before the claim expires: %v", err)
+		}
+		original.expect(true)
+		if err := clone.takeOver(); !errcode.Is(err, errcode.DirectoryCopied) {
 			t.Fatalf("a take-over from a running holder: %v", err)
 		}
 		<-time.After(claimIntervals * claimed.Delay)
-		_, err := clone.TakeOver(t.Context(), claimed, TakeOverStep{Apply: true})
-		check(t, err)
+		check(t, clone.takeOver())
+		check(t, clone.takeOver()) // its own claim is no obstacle
 		original.on(original.disk).expect(false)
 		clone.expect(true)
 	})
@@ -111,22 +121,27 @@ func TestSuccessorsLockTheirOriginOut(t *testing.T) {
 
 		restored := lost.on(vfs.NewMem())
 		restored.Marks = func() []Mark { return nil }
-		adoptable := func(own string) ([]string, error) {
-			return restored.Adoptable(ctx, Cluster{Name: own}, []string{"c", "never-tiered"}, false)
+		adoptable := func() ([]string, error) {
+			return restored.Adoptable(ctx, Successor{Directories: []string{"c", "never-tiered"}})
 		}
-		if _, err := adoptable("r"); !errcode.Is(err, errcode.DirectoryCopied) {
+		if _, err := adoptable(); !errcode.Is(err, errcode.RequestTimedOut) {
 			t.Fatalf("the adoption of a running cluster: %v", err)
 		}
 		<-time.After(claimIntervals * claimed.Delay)
-		if origins, err := adoptable("r"); err != nil || len(origins) != 1 {
+		if origins, err := adoptable(); err != nil || len(origins) != 1 {
 			t.Fatal(origins, err)
 		}
 		check(t, restored.Adopt(ctx, "r", "c"))
 		if err := survivor.prove(ctx, recovered); !errcode.Is(err, errcode.DirectoryCopied) {
 			t.Errorf("the adopted cluster: %v", err)
 		}
-		if _, err := adoptable("sibling"); !errcode.Is(err, errcode.DirectoryCopied) {
-			t.Errorf("a second adoption: %v", err)
+		check(t, restored.prove(ctx, Cluster{Name: "r", Delay: claimed.Delay}))
+		if _, err := adoptable(); !errcode.Is(err, errcode.RequestTimedOut) {
+			t.Errorf("a second adoption while the first successor runs: %v", err)
+		}
+		<-time.After(claimIntervals * claimed.Delay)
+		if origins, err := adoptable(); err != nil || !slices.Equal(origins, []string{"c", "r"}) {
+			t.Error(origins, err)
 		}
 	})
 }
@@ -134,33 +149,12 @@ func TestSuccessorsLockTheirOriginOut(t *testing.T) {
 func TestOriginalWithoutAClaimIsReplacedOnlyByForce(t *testing.T) {
 	p, ctx := firstProcess(t), t.Context()
 	check(t, p.Register(ctx, "c", 1))
-	p.Marks = func() []Mark { return nil } // the copy precedes the original's first upload
 	for _, force := range []bool{false, true} {
-		p.claim.Original = func() error { return errors.New("a copy") }
-		_, takeOver := p.TakeOver(ctx, claimed, TakeOverStep{Apply: true, Force: force})
-		p.claim.Original = func() error { return nil }
-		_, adoption := p.Adoptable(ctx, Cluster{Name: "r"}, []string{"c"}, force)
-		for _, err := range []error{takeOver, adoption} {
-			if force && err != nil || !force && !errcode.Is(err, errcode.DirectoryCopied) {
-				t.Errorf("force is %v: %v", force, err)
-			}
+		_, err := p.Adoptable(ctx, Successor{Directories: []string{"c"}, Force: force})
+		if force && err != nil || !force && !errcode.Is(err, errcode.DirectoryCopied) {
+			t.Errorf("force is %v: %v", force, err)
 		}
 	}
-}
-
-func TestTakeOverCanBeRepeatedAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		original := firstProcess(t)
-		original.expect(true)
-		copied := original.snapshot()
-		copied.claim.Original = func() error { return errors.New("the anchor cannot be written") }
-		<-time.After(claimIntervals * claimed.Delay)
-		for range 2 {
-			if taken, err := copied.TakeOver(t.Context(), claimed, TakeOverStep{Apply: true}); !taken || err != nil {
-				t.Fatal(taken, err)
-			}
-		}
-	})
 }
 
 // The original has no claim, so only its later objects expose the snapshot.
@@ -181,7 +175,7 @@ func TestLaterObjectStopsAllDeletions(t *testing.T) {
 		p.expect(false)
 		p = p.on(p.disk) // a restart, after which the copy's own metadata may know the id
 		p.expect(false)
-		if _, err := p.TakeOver(ctx, cluster, TakeOverStep{Apply: true, Force: true}); !errcode.Is(err, errcode.DirectoryCopied) {
+		if err := p.Seize(ctx, cluster); !errcode.Is(err, errcode.DirectoryCopied) {
 			t.Errorf("a take-over returns %v", err)
 		}
 		check(t, p.Objects.Delete(ctx, "c/topics/8"))

@@ -25,7 +25,7 @@ type collector struct {
 	remote  *Remote
 	replica Replica
 
-	registered bool
+	registered string        // the directory in which the topic is registered
 	start      manifestStart // at the last sweep
 	sweepAt    time.Time     // of the next sweep of all objects
 	// interval follows that sweep. It is short after a failed upload or a change of leader, and then grows.
@@ -69,11 +69,13 @@ func (c *collector) unsettle(cluster Cluster, sequence uint64) {
 
 // register makes the topic known to CollectTopics, before its first object is written.
 func (c *collector) register(ctx context.Context, cluster Cluster) error {
-	if c.registered {
+	if c.registered == cluster.Name {
 		return nil
 	}
 	err := c.remote.store.Register(ctx, cluster.Name, c.remote.id.topic)
-	c.registered = err == nil
+	if err == nil {
+		c.registered = cluster.Name
+	}
 	return err
 }
 

@@ -22,7 +22,7 @@ type laterObject struct {
 
 func (o *laterObject) err() error {
 	return errcode.New(errcode.DirectoryCopied, "object %s in the tier store is newer than %s, so this cluster runs on a copy of its data "+
-		"directories; stop it and create the file RESTORED in each of them, which gives it its own place in the store", o.Name, o.Than)
+		"directories; if the original will never run again, run wasmill cluster take-over", o.Name, o.Than)
 }
 
 func (c *claim) laterFile() string { return path.Join(path.Dir(c.File), "tier-outdated.json") }
@@ -51,7 +51,7 @@ func (c *claim) loadLater() error {
 	return nil
 }
 
-// checkNotOutdated ignores an object in the cluster's former place, from before RESTORED.
+// checkNotOutdated ignores an object in the cluster's former directory.
 func (c *claim) checkNotOutdated(ctx context.Context, cluster Cluster) error {
 	s, later := c.store, c.store.later.Load()
 	if later == nil || !strings.HasPrefix(later.Name, cluster.Name+"/") {

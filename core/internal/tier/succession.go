@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/objectstore"
@@ -28,23 +29,34 @@ func (s *Store) checkSuccession(ctx context.Context, cluster Cluster) error {
 		return err
 	case stored.AdoptedBy != "" || stored.FirstTerm > cluster.FirstTerm:
 		return errcode.New(errcode.DirectoryCopied, "a restored or recovered cluster has taken over this cluster's objects in the tier "+
-			"store, so nothing is uploaded or deleted; to continue separately, restart with a file RESTORED in each data directory")
+			"store, so nothing is uploaded or deleted; stop this cluster, or run wasmill cluster take-over if the other one will never run again")
 	case stored.FirstTerm < cluster.FirstTerm:
 		return s.putJSON(ctx, successionName(cluster.Name), succession{FirstTerm: cluster.FirstTerm})
 	}
 	return nil
 }
 
-// Adoptable returns the ancestors of a cluster that have objects in the store. It fails if one of them is running, or
-// belongs to another of their copies. Without force, it also fails for one that has no claims.
-func (s *Store) Adoptable(ctx context.Context, cluster Cluster, ancestors []string, force bool) (origins []string, _ error) {
+// Successor is a cluster that is about to take over.
+type Successor struct {
+	Directories []string // its own, and those of its ancestors
+	Runs        []uint64 // Store.Run of its brokers
+	Force       bool     // accept a directory that has objects but no claim
+}
+
+// Adoptable returns those of a successor's directories that have objects, and the directories of the clusters that have
+// adopted one of them. It fails unless all other processes have stopped using them. The error is retriable while a claim
+// has neither expired nor been renewed.
+func (s *Store) Adoptable(ctx context.Context, by Successor) (origins []string, _ error) {
 	if s.Objects == nil {
 		return nil, errNoStore
 	}
-	if err := s.Check(ctx, cluster); err != nil {
+	if err := s.findOwnMark(ctx); err != nil {
 		return nil, err
 	}
-	for _, origin := range ancestors {
+	var unexpired error
+	directories := slices.Clone(by.Directories)
+	for i := 0; i < len(directories); i++ {
+		origin := directories[i]
 		objects, err := s.list(ctx, origin, 1)
 		if err != nil {
 			return nil, err
@@ -56,35 +68,55 @@ func (s *Store) Adoptable(ctx context.Context, cluster Cluster, ancestors []stri
 		if _, err := s.getJSON(ctx, successionName(origin), &stored); err != nil {
 			return nil, err
 		}
-		if by := stored.AdoptedBy; by != "" && by != cluster.Name && !slices.Contains(ancestors, by) {
-			return nil, errcode.New(errcode.DirectoryCopied, "the cluster with the directory %s has already adopted the objects in %s; "+
-				"if it is gone, delete the object %s and retry", by, origin, successionName(origin))
+		if stored.AdoptedBy != "" && !slices.Contains(directories, stored.AdoptedBy) {
+			directories = append(directories, stored.AdoptedBy)
 		}
-		if err := s.checkStopped(ctx, origin, force || stored.AdoptedBy != ""); err != nil {
+		until, err := s.claimedUntil(ctx, origin, by.Runs, by.Force || stored.AdoptedBy != "")
+		if err != nil {
 			return nil, err
+		}
+		if time.Now().Before(until) {
+			unexpired = errcode.New(errcode.RequestTimedOut, "the original may still be running: its claim in %s of the tier "+
+				"store lasts until %s; retry then", origin, until.Format(time.RFC3339))
 		}
 		origins = append(origins, origin)
 	}
-	return origins, nil
+	return origins, unexpired
 }
 
-// checkStopped fails if a broker of a cluster has renewed its claim recently.
-func (s *Store) checkStopped(ctx context.Context, cluster string, mayLackClaims bool) error {
-	claims, err := s.list(ctx, path.Join(cluster, claimsDir), 0)
+// claimedUntil returns when the claims of other processes than runs expire. It fails if one has been renewed since the
+// last call.
+func (s *Store) claimedUntil(ctx context.Context, directory string, runs []uint64, mayLackClaims bool) (until time.Time, _ error) {
+	unlock, err := s.claim.lock(ctx)
+	if err != nil {
+		return until, err
+	}
+	defer unlock()
+	claims, err := s.list(ctx, path.Join(directory, claimsDir), 0)
 	claims = slices.DeleteFunc(claims, func(o objectstore.Object) bool { return strings.HasSuffix(o.Name, objectstore.TempSuffix) })
 	if err == nil && len(claims) == 0 && !mayLackClaims {
-		return errNoClaim(cluster)
+		return until, errcode.New(errcode.DirectoryCopied, "cannot verify that the original has stopped, because it has no claim "+
+			"in %s of the tier store, as in release 0.4.0; make sure that it will never run again, then add --force", directory)
 	}
 	for _, o := range claims {
 		var stored claimObject
 		if _, err := s.getJSON(ctx, o.Name, &stored); err != nil {
-			return err
+			return until, err
 		}
-		if err := stored.checkExpired(o.Name); err != nil {
-			return err
+		if slices.Contains(runs, stored.Run) || !time.Now().Before(stored.Until) {
+			continue
+		}
+		if before, ok := s.claim.seen[o.Name]; ok && before != stored.token {
+			clear(s.claim.seen)
+			return until, errcode.New(errcode.DirectoryCopied, "the original or another copy is running, because it renews the "+
+				"object %s in the tier store; stop it, and retry", o.Name)
+		}
+		s.claim.seen[o.Name] = stored.token
+		if stored.Until.After(until) {
+			until = stored.Until
 		}
 	}
-	return err
+	return until, err
 }
 
 // Adopt locks an origin out of its directory.

@@ -48,7 +48,7 @@ func (s State) uploadStart() int64 { return max(s.End(), s.LogStart) }
 
 // Cluster is what tasks need to know of their cluster.
 type Cluster struct {
-	// Name is the directory of the cluster's objects. A cluster that was restored from a copy has a new one.
+	// Name is the directory of the cluster's objects. A restore and a take-over give the cluster a new one.
 	Name string
 	// FirstTerm is not above the term of any leader since the last recovery, and above those before it.
 	FirstTerm uint64
@@ -84,6 +84,7 @@ type Task struct {
 
 	released int64
 	term     uint64    // in which the leader has examined the store
+	name     string    // of the cluster at that time
 	adopted  int       // directories that the examination has covered
 	prunedAt time.Time // see prune
 }
@@ -120,12 +121,6 @@ func (t *Task) garbageRemains() bool {
 	return s.Leads && s.Sequence > 0 && t.remote.store.Objects != nil && (!listed || len(c.garbage) > 0)
 }
 
-// CheckCurrent fails if the store has a later history than the partition, which this broker must lead.
-func (t *Task) CheckCurrent(ctx context.Context, cluster Cluster) error {
-	_, _, err := t.collector.list(ctx, cluster, 0)
-	return err
-}
-
 // release lets the replica drop local records, once this broker has seen their objects in its own store. So a broker
 // whose store differs from the leader's deletes nothing.
 func (t *Task) release(ctx context.Context) error {
@@ -156,14 +151,14 @@ func (t *Task) lead(ctx context.Context, cluster Cluster, s State) (more bool, _
 			return false, err
 		}
 	}
-	if t.term != s.Term || t.adopted != len(cluster.Adopted) {
+	if t.term != s.Term || t.name != cluster.Name || t.adopted != len(cluster.Adopted) {
 		if err := t.remote.store.checkMark(ctx, cluster); err != nil {
 			return false, err
 		}
 		if err := t.collector.examine(ctx, cluster); err != nil {
 			return false, err
 		}
-		t.term, t.adopted = s.Term, len(cluster.Adopted)
+		t.term, t.name, t.adopted = s.Term, cluster.Name, len(cluster.Adopted)
 	}
 	if err := t.remote.store.prove(ctx, cluster); err != nil {
 		return false, err

@@ -10,7 +10,7 @@ import (
 // Operations are the changes of a whole cluster that cannot be undone.
 type Operations struct{ Client *Client }
 
-// ReplaceOptions are the options of TakeOver and Adopt.
+// ReplaceOptions are the options of TakeOver.
 type ReplaceOptions struct {
 	// Force also replaces an original that has no claim in the tier store, and may therefore still be running.
 	Force bool
@@ -23,24 +23,15 @@ func (o Operations) Finalize(ctx context.Context) (*api.Finalized, error) {
 	return result[api.Finalized](ctx, o.Client, r, "format_version", nil)
 }
 
-// TakeOver declares that the brokers' data directories replace all other copies of them, which must never run again.
+// TakeOver declares that the cluster replaces its original and all other copies, which must never run again. It fails with
+// a retriable error until the original's claims in the tier store have expired, and while brokers restart.
 func (o Operations) TakeOver(ctx context.Context, options ReplaceOptions) (*api.TakenOver, error) {
-	return result[api.TakenOver](ctx, o.Client, options.call("take over from the original", "/v1/cluster/take-over"), "brokers", nil)
-}
-
-// Adopt declares that the clusters from which this one was restored are gone. The cluster deletes their objects in the tier
-// store once it no longer needs them.
-func (o Operations) Adopt(ctx context.Context, options ReplaceOptions) (*api.Adopted, error) {
-	return result[api.Adopted](ctx, o.Client, options.call("adopt the original's objects", "/v1/cluster/adopt"), "origins", nil)
-}
-
-func (o ReplaceOptions) call(action, path string) call {
-	r := post(action, path)
+	r := post("take over from the original", "/v1/cluster/take-over")
 	r.repeatable = true
-	if o.Force {
+	if options.Force {
 		r.query = url.Values{"force": {"true"}}
 	}
-	return r
+	return result[api.TakenOver](ctx, o.Client, r, "brokers", nil)
 }
 
 // SetMaintenance starts or ends the maintenance mode of a broker, which moves its leaderships to other brokers but no data.

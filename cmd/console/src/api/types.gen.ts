@@ -347,12 +347,6 @@ export interface ActivitySample {
   pipeline_p99_ms?: number;
 }
 
-/** Adopted is the response of POST /v1/cluster/adopt. */
-export interface Adopted {
-  /** Directories in the tier store whose objects now belong to the cluster. */
-  origins: string[];
-}
-
 /** BackupCompletion reports that a complete backup was stored. */
 export interface BackupCompletion {
   /** The time of the cut. */
@@ -369,6 +363,8 @@ export interface BackupDirectory {
   fingerprint?: string;
   /** When the directory was created or copied, if the file system records that. */
   created_at?: string;
+  /** It is a copy whose original may still be in use. */
+  copied?: boolean;
 }
 
 /** BackupPartition is one partition of a BackupSession. */
@@ -598,6 +594,8 @@ export interface Cluster {
   under_replicated_topics?: string[];
   /** The version of the stored data on which the brokers have agreed. */
   format_version?: number;
+  /** Directories in the tier store of the clusters that this one was copied from. Retention and purges do not reach their objects before a take-over. */
+  origins?: string[];
 }
 
 /** Comparison counts the records for which the active stages and the candidate had equal or different results. */
@@ -2584,6 +2582,10 @@ export interface TableUser {
 export interface TakenOver {
   /** Brokers whose data directories have taken the place of other copies. */
   brokers: string[];
+  /** Directories in the tier store whose objects now belong to the cluster. */
+  origins?: string[];
+  /** The format version is held, so only tiering and sinks have resumed. Repeat the request after the upgrade is finalized. */
+  held?: boolean;
 }
 
 /** Token describes a bearer token. DELETE /v1/tokens/{token} takes its ID. */

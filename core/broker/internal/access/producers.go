@@ -40,13 +40,15 @@ const producerID auth.Type = "producer_id"
 
 // Allocator returns a source of producer ids that belong to owner.
 func (p *Producers) Allocator(owner string) *controller.ProducerIDs {
-	return controller.NewProducerIDs(func(ctx context.Context, c metadata.Command) (metadata.Result, error) {
+	ids := controller.NewProducerIDs(func(ctx context.Context, c metadata.Command) (metadata.Result, error) {
 		block := c.(metadata.AllocateProducerIDs) // ProducerIDs proposes nothing else
 		if !p.Off() && p.Image().AgreedVersion() >= metadata.SecurityVersion {
 			block.Owner = owner
 		}
 		return p.Propose(ctx, block)
 	})
+	ids.Recoveries = func() int { return metadata.Lineage{Image: p.Image()}.Recoveries() }
+	return ids
 }
 
 // Allocate returns a producer id that belongs to the caller, who must be allowed to write to some topic.

@@ -19,10 +19,12 @@ import (
 
 // describeDirectory identifies a data directory by its lock file, which a broker creates once and never replaces. No
 // tool for copying files preserves a file's birth time or inode.
-func describeDirectory(fsys vfs.FS, dir string) (d api.BackupDirectory) {
-	if fsys != vfs.OS() {
+func (svc *Service) describeDirectory() (d api.BackupDirectory) {
+	if svc.FS != vfs.OS() {
 		return d
 	}
+	d.Copied = svc.Original() != nil
+	dir := svc.DataDir
 	host, _ := os.Hostname() // display only
 	if abs, err := filepath.Abs(dir); err == nil {
 		dir = abs

@@ -65,6 +65,7 @@ type Service struct {
 	Loader     *transform.Loader
 	FS         vfs.FS
 	DataDir    string
+	Original   func() error // fails if the data directory is a copy
 	Logger     *slog.Logger
 
 	local sessions
@@ -144,7 +145,7 @@ func (svc *Service) answer(ctx context.Context, m message) ([]byte, error) {
 	case m.Step == stepPause:
 		svc.Topics.Changes.Layout.Resume()
 	case m.Step == stepDirectory:
-		return json.Marshal(describeDirectory(svc.FS, svc.DataDir))
+		return json.Marshal(svc.describeDirectory())
 	case m.Step == stepLast:
 		return json.Marshal(svc.last.advance(m.Last))
 	case m.Step == stepRestore && m.Restore != nil:

@@ -56,9 +56,10 @@ type Service struct {
 
 	MinReplication admin.MinReplication // also the number of brokers that must remain
 
-	Original    func() error // fails if the data directory is a copy
-	CheckKeys   func() error // fails if this broker cannot decrypt a secret
-	TierProblem func() error // why this broker cannot use the tier store
+	Original    func() error    // fails if the data directory is a copy
+	Origins     func() []string // see api.Cluster
+	CheckKeys   func() error    // fails if this broker cannot decrypt a secret
+	TierProblem func() error    // why this broker cannot use the tier store
 
 	catchUp catchUp
 }
@@ -88,7 +89,7 @@ func (svc *Service) Cluster(ctx context.Context) (*api.Cluster, error) {
 		ClusterID: image.ClusterID(), Version: svc.Version, Leader: string(svc.Meta.Leader()), Brokers: brokers,
 		Topics: len(image.Topics()), Partitions: partitions, Leaderless: max(partitions-led, 0),
 		Views: len(image.Views()), Modules: len(image.Modules()), Moves: moves,
-		UnderReplicatedTopics: underReplicated(image, brokers), FormatVersion: image.AgreedVersion(),
+		UnderReplicatedTopics: underReplicated(image, brokers), FormatVersion: image.AgreedVersion(), Origins: svc.Origins(),
 	}, nil
 }
 

@@ -86,7 +86,7 @@ func (ms *Membership) checkSuccessor(ctx context.Context, all bool) {
 			cluster, _, err := ms.Node.Identify(ctx, m.Address)
 			if err == nil && witness.Supersedes(cluster, ms.Directory.ClusterID()) {
 				ms.Logger.Error("the cluster was recovered without this broker", "cluster", cluster, "peer", m.Address)
-				ms.witness.MarkStale()
+				ms.witness.MarkStale(ErrStale)
 			}
 		})
 	}

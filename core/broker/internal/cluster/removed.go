@@ -65,7 +65,7 @@ func (ms *Membership) nextImage(ctx context.Context, since *metadata.Image) (*me
 		case ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded):
 			return nil, err
 		case ms.witness.Err() != nil:
-			return nil, ErrStale
+			return nil, ms.witness.Err()
 		case (ms.Meta.Leader() == "" || !ms.isMember(since)) && ms.isRemoved(ctx):
 			return nil, ErrRemoved
 		}

@@ -23,7 +23,7 @@ import (
 
 // ErrCopied is the error of Origin.Check.
 var ErrCopied = errcode.New(errcode.DirectoryCopied, "this broker runs on a copy of its data directory, and the original may still be "+
-	"in use; if the original is gone, run wasmill cluster take-over; to run beside it, restart with a file RESTORED in each copy")
+	"in use; if the original will never run again, run wasmill cluster take-over")
 
 // Origin records whether the data directory is a file copy. It is safe for concurrent use. The zero value is an original.
 type Origin struct {

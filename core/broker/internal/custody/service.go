@@ -1,9 +1,7 @@
 package custody
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"log/slog"
 	"slices"
 	"time"
@@ -14,8 +12,6 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/tiering"
-	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/tier"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -28,6 +24,8 @@ type Service struct {
 	Origin  *Origin
 	Peers   remote.Peers // nil for a broker that stays alone
 	Fresh   *reconcile.Freshness
+	Changes *reconcile.Proposer
+	Members Members
 	Brokers func(context.Context) ([]api.Broker, error)
 	Tier    *tiering.Service
 	Logger  *slog.Logger
@@ -60,85 +58,4 @@ func (s *Service) MayDeliver(ctx context.Context) error {
 		return err
 	}
 	return s.Tier.Superseded(ctx)
-}
-
-// outcome is the response of remote.ServiceTakeOver.
-type outcome struct {
-	Changed bool           `json:"changed"`
-	Error   *errcode.Error `json:"error,omitempty"`
-}
-
-// Adopt makes the cluster the owner of its ancestors' objects in the tier store.
-func (s *Service) Adopt(ctx context.Context, force bool) (*api.Adopted, error) {
-	if err := cmp.Or(s.Origin.Check(), s.Fresh.Refresh(ctx)); err != nil {
-		return nil, err
-	}
-	origins, err := s.Tier.Adopt(ctx, force)
-	return &api.Adopted{Origins: append([]string{}, origins...)}, err
-}
-
-// TakeOver makes the directories of all brokers the originals. It changes nothing if another copy is seen to be running.
-func (s *Service) TakeOver(ctx context.Context, force bool) (*api.TakenOver, error) {
-	if err := s.Fresh.Refresh(ctx); err != nil {
-		return nil, err
-	}
-	brokers, err := s.Brokers(ctx)
-	if err != nil {
-		return nil, err
-	}
-	result := &api.TakenOver{Brokers: []string{}}
-	for _, apply := range []bool{false, true} {
-		for _, b := range brokers {
-			o := s.ask(ctx, b, tier.TakeOverStep{Apply: apply, Force: force})
-			if o.Error != nil {
-				return nil, o.Error
-			}
-			if apply && o.Changed {
-				result.Brokers = append(result.Brokers, b.ID)
-			}
-		}
-	}
-	return result, nil
-}
-
-// ask skips a broker that has nothing to do, because it may run an earlier release. An unreachable broker follows the
-// others when it returns.
-func (s *Service) ask(ctx context.Context, b api.Broker, request tier.TakeOverStep) (o outcome) {
-	if b.ID == string(s.ID) {
-		return s.carryOut(ctx, request)
-	}
-	if !b.Copied && b.TierError == "" {
-		return o
-	}
-	payload, _ := json.Marshal(request) // only booleans
-	response, err := s.Peers.Call(ctx, raft.ServerID(b.ID), remote.ServiceTakeOver, payload)
-	if err == nil {
-		err = json.Unmarshal(response, &o)
-	}
-	if err != nil {
-		o.Error = errcode.New(errcode.NotLeaderOrFollower, "broker %s did not respond; retry: %w", b.ID, err)
-	}
-	return o
-}
-
-// Answer serves remote.ServiceTakeOver.
-func (s *Service) Answer(ctx context.Context, _ raft.ServerID, payload []byte) ([]byte, error) {
-	var request tier.TakeOverStep
-	if err := json.Unmarshal(payload, &request); err != nil {
-		return nil, err
-	}
-	return json.Marshal(s.carryOut(ctx, request))
-}
-
-func (s *Service) carryOut(ctx context.Context, request tier.TakeOverStep) outcome {
-	copied := s.Origin.Check() != nil
-	taken, err := s.Tier.TakeOver(ctx, request)
-	if err == nil && !request.Apply && (copied || taken) {
-		err = s.Tier.CheckCurrent(ctx)
-	}
-	if err == nil && request.Apply {
-		err = s.Origin.accept()
-		s.Tier.Check(ctx)
-	}
-	return outcome{Changed: copied || taken, Error: errcode.From(err)}
 }

@@ -23,8 +23,7 @@ type Ownership struct {
 	Image   func() *metadata.Image
 	Refresh func(ctx context.Context) error // see tier.Cluster
 	Propose func(context.Context, metadata.Command) (metadata.Result, error)
-	Permits func(version int) bool // a format version
-	Delay   time.Duration          // see tier.Cluster
+	Delay   time.Duration // see tier.Cluster
 	Logger  *slog.Logger
 
 	problem atomic.Pointer[error] // of the last Check
@@ -149,37 +148,4 @@ func (o *Ownership) Problem() error {
 		return *err
 	}
 	return nil
-}
-
-// TakeOver is tier.Store.TakeOver.
-func (o *Ownership) TakeOver(ctx context.Context, step tier.TakeOverStep) (taken bool, _ error) {
-	image := o.Image()
-	if o.Store.Objects == nil && len(MarksOf(image)) == 0 && !slices.ContainsFunc(image.Topics(), isTiered) {
-		return false, nil
-	}
-	return o.Store.TakeOver(ctx, o.cluster(image), step)
-}
-
-// Adopt locks the ancestors out of their directories in the store, and then lets this cluster delete the objects there. It
-// returns those directories, and changes nothing unless all can be adopted.
-func (o *Ownership) Adopt(ctx context.Context, force bool) (origins []string, _ error) {
-	image := o.Image()
-	if o.Store.Objects == nil && len(MarksOf(image)) == 0 {
-		return nil, nil
-	}
-	own := clusterName(image)
-	origins, err := o.Store.Adoptable(ctx, o.cluster(image), ancestorNames(image), force)
-	if err == nil && len(origins) > 0 && !o.Permits(metadata.CustodyVersion) {
-		err = errcode.New(errcode.UnsupportedVersion, "adopting objects needs format version %d: upgrade all brokers and finalize the upgrade, then retry",
-			metadata.CustodyVersion)
-	}
-	for _, origin := range origins {
-		if err == nil {
-			err = o.Store.Adopt(ctx, own, origin)
-		}
-		if err == nil {
-			_, err = o.Propose(ctx, metadata.AdoptObjects{Directory: own, Origin: origin})
-		}
-	}
-	return origins, err
 }

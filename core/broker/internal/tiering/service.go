@@ -46,28 +46,6 @@ func (s *Service) Notify() {
 	}
 }
 
-// CheckCurrent fails if the store has a topic that the cluster does not know, or later objects than a partition that this
-// broker leads. The cluster then runs on an outdated copy, which cannot take its original's place.
-func (s *Service) CheckCurrent(ctx context.Context) error {
-	if s.Store.Objects == nil {
-		return nil
-	}
-	cluster := s.cluster(s.Image())
-	if err := s.checkTopics(ctx, cluster); err != nil {
-		return err
-	}
-	for topic := range s.Catalog.States {
-		for _, p := range topic.Replicas {
-			if archive, ok := partition.ArchiveOf(p); ok && p.Leads() {
-				if err := tier.NewTask(archive.Remote(), archive).CheckCurrent(ctx, cluster); err != nil {
-					return err
-				}
-			}
-		}
-	}
-	return nil
-}
-
 // job is work that runs in its own goroutine, and at most once at a time.
 type job struct {
 	run      func(context.Context, tier.Cluster) (more bool, _ error)
@@ -90,18 +68,16 @@ func (s *Service) Run(ctx context.Context) {
 			return
 		case <-s.due:
 		}
-		image := s.Image()
-		if image.ClusterID() == "" {
+		if s.Image().ClusterID() == "" {
 			continue
 		}
 		tasks = s.currentTasks(ctx, tasks)
-		cluster := s.cluster(image)
-		cluster.AuditEvery = s.Delay / 2 * time.Duration(1+len(tasks)) // about one listing per maintenance interval
+		auditEvery := s.Delay / 2 * time.Duration(1+len(tasks)) // about one listing per maintenance interval
 		for _, j := range tasks {
-			s.start(j, cluster)
+			s.start(j, auditEvery)
 		}
 		if s.Store.Objects != nil && s.Leads() {
-			s.start(topics, cluster)
+			s.start(topics, auditEvery)
 		}
 	}
 }
@@ -133,7 +109,7 @@ func (s *Service) currentTasks(ctx context.Context, old map[*partition.Partition
 }
 
 // start runs a job, or has it run again if it is running. Jobs take turns, so one backlog delays no other partition long.
-func (s *Service) start(j *job, cluster tier.Cluster) {
+func (s *Service) start(j *job, auditEvery time.Duration) {
 	if j.requests.Add(1) > 1 {
 		return
 	}
@@ -146,6 +122,8 @@ func (s *Service) start(j *job, cluster tier.Cluster) {
 			}
 			var err error
 			served = j.requests.Load()
+			cluster := s.cluster(s.Image()) // a take-over changes it
+			cluster.AuditEvery = auditEvery
 			more, err = j.run(j.ctx, cluster)
 			if <-s.slots; err != nil && !more {
 				select {

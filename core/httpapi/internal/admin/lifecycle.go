@@ -14,7 +14,6 @@ import (
 type LifecycleBroker interface {
 	Finalize(ctx context.Context) (*api.Finalized, error)
 	TakeOver(ctx context.Context, force bool) (*api.TakenOver, error)
-	Adopt(ctx context.Context, force bool) (*api.Adopted, error)
 }
 
 // Lifecycle handles the requests that end an upgrade or a restore.
@@ -24,13 +23,7 @@ type Lifecycle struct{ Broker LifecycleBroker }
 func (h Lifecycle) Finalize(c *wire.Call) error { return respondWith(c, h.Broker.Finalize) }
 
 // TakeOver handles POST /v1/cluster/take-over.
-func (h Lifecycle) TakeOver(c *wire.Call) error { return respondForced(c, h.Broker.TakeOver) }
-
-// Adopt handles POST /v1/cluster/adopt.
-func (h Lifecycle) Adopt(c *wire.Call) error { return respondForced(c, h.Broker.Adopt) }
-
-// respondForced passes the query parameter force to an operation.
-func respondForced[T any](c *wire.Call, operation func(context.Context, bool) (*T, error)) error {
+func (h Lifecycle) TakeOver(c *wire.Call) error {
 	force := false
 	if err := wire.CheckParameters(c.HTTP.QueryArgs(), []string{"force"}); err != nil {
 		return err
@@ -40,7 +33,7 @@ func respondForced[T any](c *wire.Call, operation func(context.Context, bool) (*
 			return errcode.New(errcode.InvalidRequest, "force must be true or false")
 		}
 	}
-	return respondWith(c, func(ctx context.Context) (*T, error) { return operation(ctx, force) })
+	return respondWith(c, func(ctx context.Context) (*api.TakenOver, error) { return h.Broker.TakeOver(ctx, force) })
 }
 
 func respondWith[T any](c *wire.Call, operation func(context.Context) (*T, error)) error {

@@ -257,7 +257,7 @@ func TestLocks(t *testing.T) {
 
 func TestPruneKeepsEachCluster(t *testing.T) {
 	id := func(day int, cluster string) string { return fmt.Sprintf("2026030%dT000000.000Z-%s", day, cluster) }
-	got := must(PruneOptions{Keep: 1}.choose([]string{id(1, "A"), id(2, "A"), id(3, "B"), id(4, "B")}))(t)
+	got := must(PruneOptions{Keep: 1}.choose([]string{id(1, "A"), id(2, "A"), id(3, "B"), id(4, "B")}, series{"A": "A", "B": "B"}))(t)
 	if want := fmt.Sprint([]string{id(2, "A"), id(4, "B")}); fmt.Sprint(got.Kept) != want {
 		t.Errorf("kept %v, want %v", got.Kept, want)
 	}

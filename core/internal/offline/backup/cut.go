@@ -97,6 +97,7 @@ func (c *cut) outline(image *metadata.Image) (*Manifest, error) {
 		TakenAt: s.TakenAt, CreatedBy: c.Version, Modules: []Blob{}, Partitions: []Partition{},
 		Copy: metadata.Lineage{Image: image}.Copy(), Directories: s.Directories, Aliases: s.Aliases, Merged: s.Merged,
 	}
+	m.noteTakeOver(metadata.Lineage{Image: image})
 	if !idPattern.MatchString(m.ID) {
 		return nil, fmt.Errorf("%w: cluster id %.64q", ErrBadResponse, s.ClusterID)
 	}

@@ -13,7 +13,8 @@ import (
 )
 
 // A history is a series of backups in which each supersedes those before it. Prune counts within a history, chunks are
-// reused only within one, and Find refuses to choose between several. A file copy of a cluster has the cluster's id,
+// reused only within one, and Find refuses to choose between several, unless a take-over has joined them into a series.
+// A file copy of a cluster has the cluster's id,
 // but must not supersede its backups, so it gets a history of its own. A history's name is the end of its backups' ids:
 // the beginning of the cluster id, and a random suffix if that name is taken.
 
@@ -65,7 +66,7 @@ func (m *Manifest) continues(older *Manifest) bool {
 	}
 	unknown := func(d api.BackupDirectory) bool { return d.Fingerprint == "" }
 	if len(m.Directories) == 0 || slices.ContainsFunc(m.Directories, unknown) {
-		return true
+		return m.isOfCopy() == older.isOfCopy()
 	}
 	olderUnknown := len(older.Directories) == 0 || slices.ContainsFunc(older.Directories, unknown)
 	return slices.ContainsFunc(m.Directories, func(d api.BackupDirectory) bool {
@@ -74,7 +75,8 @@ func (m *Manifest) continues(older *Manifest) bool {
 	})
 }
 
-// name completes the id of m with its history, and reports whether that is a new one beside another.
+// name completes the id of m with its history, and reports whether that is a new one beside another. The first
+// backup after a take-over begins one too, but supersedes the others.
 func (c *creation) name(ctx context.Context, m, previous *Manifest) (forked bool, _ error) {
 	taken := true
 	if previous == nil { // another backup may have finished since this one began
@@ -90,7 +92,7 @@ func (c *creation) name(ctx context.Context, m, previous *Manifest) (forked bool
 	case previous != nil && !c.diverged.Load():
 		m.ID = m.ID[:len(idTime)+1] + clusterOf(previous.ID)
 	case taken:
-		m.ID, forked = m.ID+"."+rand.Text()[:6], true
+		m.ID, forked = m.ID+"."+rand.Text()[:6], previous != nil || len(m.Replaces) == 0
 	}
 	return forked, nil
 }

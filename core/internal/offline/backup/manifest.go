@@ -40,6 +40,9 @@ type Manifest struct {
 	// Copy and Directories tell the cluster from its file copies. Copy is metadata.Lineage.Copy.
 	Copy        uint64                `json:"copy,omitempty"`
 	Directories []api.BackupDirectory `json:"directories,omitempty"`
+	// After a take-over, the backup supersedes the histories of the clusters in Replaces that end before TookOverAt.
+	Replaces   []string  `json:"replaces,omitempty"` // see Manifest.cluster
+	TookOverAt time.Time `json:"took_over_at,omitzero"`
 	// Aliases and Merged are as in api.BackupSession.
 	Aliases map[string]json.RawMessage `json:"aliases,omitempty"`
 	Merged  []string                   `json:"merged,omitempty"`

@@ -16,7 +16,7 @@ import (
 
 // PruneOptions select the backups to delete.
 type PruneOptions struct {
-	Keep   int      // newest backups of each history; 0 for all
+	Keep   int      // newest backups of each series; 0 for all
 	Delete []string // ids
 	DryRun bool
 }
@@ -71,18 +71,19 @@ func (r *Repository) planPrune(ctx context.Context, o PruneOptions) (result *Pru
 	if err != nil {
 		return nil, nil, err
 	}
-	if result, err = o.choose(ids); err != nil {
+	series := r.series(ctx, ids)
+	if result, err = o.choose(ids, series); err != nil {
 		return nil, nil, err
 	}
-	kept := map[string][]*Manifest{} // by history
+	kept := map[string][]*Manifest{} // by series
 	for _, id := range result.Kept {
 		m, err := r.Manifest(ctx, id)
 		if err != nil {
 			return nil, nil, fmt.Errorf("nothing was deleted: %w", err)
 		}
-		kept[clusterOf(id)] = append(kept[clusterOf(id)], m)
+		kept[series.of(id)] = append(kept[series.of(id)], m)
 	}
-	spared, err := r.spare(ctx, o, result, kept)
+	spared, err := r.spare(ctx, o, result, kept, series)
 	if err != nil {
 		return nil, nil, fmt.Errorf("nothing was deleted: %w", err)
 	}
@@ -110,7 +111,7 @@ func (r *Repository) planPrune(ctx context.Context, o PruneOptions) (result *Pru
 // spare moves backups from result.Deleted to result.Kept: for each topic that is incomplete in the kept backups, the
 // newest complete copy, and the newest copy of each missing record.
 func (r *Repository) spare(
-	ctx context.Context, o PruneOptions, result *Pruned, kept map[string][]*Manifest,
+	ctx context.Context, o PruneOptions, result *Pruned, kept map[string][]*Manifest, series series,
 ) (spared []*Manifest, _ error) {
 	lacking := map[string]*shortfall{}
 	for history, manifests := range kept {
@@ -118,7 +119,7 @@ func (r *Repository) spare(
 	}
 	result.Spared = map[string][]string{}
 	for _, id := range slices.Backward(result.Deleted) {
-		s := lacking[clusterOf(id)]
+		s := lacking[series.of(id)]
 		if slices.Contains(o.Delete, id) || s.empty() {
 			continue
 		}
@@ -138,7 +139,7 @@ func (r *Repository) spare(
 	return spared, nil
 }
 
-func (o PruneOptions) choose(ids []string) (*Pruned, error) {
+func (o PruneOptions) choose(ids []string, series series) (*Pruned, error) {
 	var errs []error
 	for _, id := range o.Delete {
 		if !slices.Contains(ids, id) {
@@ -147,11 +148,11 @@ func (o PruneOptions) choose(ids []string) (*Pruned, error) {
 	}
 	result, kept := &Pruned{Deleted: []string{}, Kept: []string{}}, map[string]int{}
 	for _, id := range slices.Backward(ids) {
-		if slices.Contains(o.Delete, id) || o.Keep > 0 && kept[clusterOf(id)] == o.Keep {
+		if slices.Contains(o.Delete, id) || o.Keep > 0 && kept[series.of(id)] == o.Keep {
 			result.Deleted = append(result.Deleted, id)
 		} else {
 			result.Kept = append(result.Kept, id)
-			kept[clusterOf(id)]++
+			kept[series.of(id)]++
 		}
 	}
 	slices.Reverse(result.Deleted)

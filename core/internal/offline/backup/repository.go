@@ -149,7 +149,9 @@ func (r *Repository) Find(ctx context.Context, id string) (*Manifest, error) {
 		return r.Manifest(ctx, id)
 	case len(ids) == 0:
 		return nil, fmt.Errorf("%w: %s has no complete backup", ErrNoBackup, r.Store.Location)
-	case slices.ContainsFunc(ids, func(other string) bool { return clusterOf(other) != clusterOf(ids[0]) }):
+	}
+	series := r.series(ctx, ids)
+	if slices.ContainsFunc(ids, func(other string) bool { return series.of(other) != series.of(ids[0]) }) {
 		return nil, fmt.Errorf("%s has backups of several clusters, or of a cluster and its copies; give the id of a "+
 			"backup, as 'wasmill backup list' shows it (for a restore, with --backup)", r.Store.Location)
 	}

@@ -75,7 +75,7 @@ func (c *contents) digest() string {
 func takeInventory(o Options, identity datadir.Identity) (*inventory, error) {
 	inv := &inventory{
 		Broker: identity.Broker, Directory: identity.Directory, Peer: o.Peer.Address, HTTP: o.Advertise,
-		Restored: exists(o.FS, o.Dir.Restored()), contents: contents{Replicas: map[string]replica{}},
+		Restored: o.Outdated || exists(o.FS, o.Dir.Restored()), contents: contents{Replicas: map[string]replica{}},
 	}
 	// Opening a database writes to it, so copies are opened.
 	scratch := datadir.At(o.Dir.Recovery() + ".scratch")

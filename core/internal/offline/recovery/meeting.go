@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/witness"
 	"github.com/wasmill/wasmill/raftstore/peer"
 )
 
@@ -59,10 +60,14 @@ func openMeeting(s *session, own *inventory, addresses map[string]string) (*meet
 		request: s.Request, addresses: addresses, met: survivors{},
 		informed: map[string]time.Time{}, failures: map[string]error{},
 	}
+	name := s.identity.Cluster + "/recovery"
+	if s.Outdated {
+		name = s.identity.Cluster + witness.OutdatedSuffix
+	}
 	ln := lend(s.Peer.Listener)
 	var err error
 	m.node, err = peer.Start(peer.Options{
-		ID: raft.ServerID(s.identity.Broker), Cluster: func() string { return s.identity.Cluster + "/recovery" },
+		ID: raft.ServerID(s.identity.Broker), Cluster: func() string { return name },
 		Address: m.address, Listener: ln, TLS: s.Peer.TLS, GetTLS: s.Peer.GetTLS, AllowPlaintext: s.Peer.AllowPlaintext,
 	})
 	if err != nil {

@@ -35,10 +35,13 @@ type Request struct {
 	Lost          []string `json:"lost,omitempty"` // broker ids, sorted
 	RecreateEmpty bool     `json:"recreate_empty,omitempty"`
 	DryRun        bool     `json:"dry_run,omitempty"`
+	// Outdated treats the directory as a copy, after witness.ErrCopiedApart. Such brokers meet apart from the others.
+	Outdated bool `json:"outdated,omitempty"`
 }
 
 func (r Request) equal(o Request) bool {
-	return slices.Equal(r.Lost, o.Lost) && r.RecreateEmpty == o.RecreateEmpty && r.DryRun == o.DryRun
+	return slices.Equal(r.Lost, o.Lost) && r.RecreateEmpty == o.RecreateEmpty && r.DryRun == o.DryRun &&
+		r.Outdated == o.Outdated
 }
 
 // Options are one broker's part in a recovery.
@@ -115,6 +118,7 @@ func (s *session) resume(ctx context.Context, d *decision) (err error) {
 		_, err := fmt.Fprintf(s.Report, "A recovery was interrupted. The next start finishes it.\n%s", d.Plan.Report)
 		return err
 	}
+	s.Outdated = d.Plan.Request.Outdated
 	if !d.Agreed {
 		if err = s.handOut(ctx, d, false); !d.Agreed {
 			return err

@@ -153,7 +153,7 @@ func (s *session) gather(ctx context.Context, m *meeting) (all survivors, newest
 
 // wait pauses before the next attempt to reach brokers.
 func (s *session) wait(ctx context.Context, brokers []string, cause error) error {
-	if time.Since(s.warned) > warnEvery && cause != nil {
+	if time.Since(s.warned) > warnEvery && cause != nil && !s.Outdated {
 		s.warned = time.Now()
 		s.Logger.Warn("waiting for other brokers to take part in the recovery; restore or recover all of them in "+
 			"the same way, or name the missing ones in 'wasmill recover --lost'",

@@ -140,7 +140,7 @@ func (a commands) printCreated(c *offline.Created) error {
 	if c.Forked {
 		a.Warn("the location has other backups with this cluster id, but from other data directories or with other " +
 			"records; this cluster may be a copy. Its backups are kept separately: prune counts each series on its own, " +
-			"and restore needs --backup until you remove the other series with 'wasmill backup delete'")
+			"and restore needs --backup until 'wasmill cluster take-over' lets this cluster replace the other")
 	}
 	result := struct {
 		backupInfo

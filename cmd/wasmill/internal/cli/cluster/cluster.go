@@ -30,7 +30,7 @@ func (a commands) clusterCommand() *cobra.Command {
   wasmill cluster remove 2`,
 	})
 	cmd.AddCommand(a.clusterStatus(), a.clusterMaintenance(), a.clusterDrain(), a.clusterRemove(), a.clusterRebalance(),
-		a.clusterRepair(), a.clusterFinalize(), a.clusterTakeOver(), a.clusterAdopt())
+		a.clusterRepair(), a.clusterFinalize(), a.clusterTakeOver())
 	return cmd
 }
 

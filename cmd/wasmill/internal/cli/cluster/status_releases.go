@@ -9,24 +9,17 @@ import (
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
-// showReleases prints each broker's release, the format version, and the brokers that run on copies.
+// showReleases prints each broker's release and the format version.
 func showReleases(w io.Writer, c *client.Cluster) {
-	var releases, copies []string
+	var releases []string
 	for _, b := range c.Brokers {
 		releases = append(releases, cmp.Or(b.Version, "unknown")+" on broker "+b.ID)
-		if b.Copied {
-			copies = append(copies, "broker "+b.ID)
-		}
 	}
 	if len(releases) > 1 {
 		fmt.Fprintf(w, "Releases     %s\n", strings.Join(releases, ", "))
 	}
 	if format := describeFormat(c); format != "" {
 		fmt.Fprintf(w, "Format       %s\n", format)
-	}
-	if len(copies) > 0 {
-		fmt.Fprintf(w, "Copy         %s: no tiering or sinks; if the original is gone, run wasmill cluster take-over\n",
-			strings.Join(copies, ", "))
 	}
 }
 
