@@ -139,7 +139,7 @@ func (c PutConnector) checkReferences(i *Image) error {
 	}
 	for _, name := range c.Secrets {
 		if i.Access().Secret(name) == nil {
-			return errcode.New(errcode.InvalidRequest, "secret %q does not exist: create it first", clip(name))
+			return MissingSecret(errcode.InvalidRequest, "a setting")
 		}
 	}
 	return nil

@@ -71,7 +71,7 @@ func TestConnectorReferences(t *testing.T) {
 		{DeleteSecret{Name: "key"}, errcode.SecretInUse, "sink out"},
 		{change(func(c *PutConnector) { c.Reads = []string{"none"} }), errcode.UnknownTopicOrPartition, "none"},
 		{change(func(c *PutConnector) { c.Writes = []string{"seen"} }), errcode.ViewReadOnly, "seen"},
-		{change(func(c *PutConnector) { c.Secrets = []string{"none"} }), errcode.InvalidRequest, "none"},
+		{change(func(c *PutConnector) { c.Secrets = []string{"none"} }), errcode.InvalidRequest, "a secret that does not exist"},
 		{change(func(c *PutConnector) { c.Spec = []byte(`[]`) }), errcode.InvalidRequest, "JSON object"},
 		{change(func(c *PutConnector) { c.Spec = nil }), errcode.InvalidRequest, "sink out"},
 		{change(func(c *PutConnector) { c.Kind = "view" }), errcode.InvalidRequest, "kind"},

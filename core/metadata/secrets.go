@@ -90,8 +90,8 @@ func (s *Secret) Plaintext(keys *secretkey.Ring) (string, error) {
 }
 
 func (c DeleteSecret) apply(next *Image, _ time.Time) (Result, error) {
-	if _, err := next.Access().mustSecret(errcode.NotFound, c.Name); err != nil {
-		return Result{}, err
+	if next.Access().Secret(c.Name) == nil {
+		return Result{}, errcode.New(errcode.NotFound, "secret %q does not exist", clip(c.Name))
 	}
 	if err := checkSecretUnused(next, c.Name); err != nil {
 		return Result{}, err
@@ -118,11 +118,10 @@ func checkSecretUnused(i *Image, name string) error {
 		name, strings.Join(users, ", ")).With("used_by", users)
 }
 
-func (a *Access) mustSecret(code errcode.Code, name string) (*Secret, error) {
-	if s := a.Secret(name); s != nil {
-		return s, nil
-	}
-	return nil, errcode.New(code, "secret %q does not exist", clip(name))
+// MissingSecret is the error for a setting that references an unknown secret. It omits the name, because a user may have
+// given the secret's value in its place.
+func MissingSecret(code errcode.Code, setting string) error {
+	return errcode.New(code, "%s names a secret that does not exist; store the value as a secret first, and give the name of that secret", setting)
 }
 
 // secretRef matches {"$secret":"NAME"} in JSON. It cannot match inside a string, where quotes are escaped.
@@ -164,9 +163,9 @@ func (a *Access) expandSecrets(s Stage, valueOf func(*Secret) (string, error)) (
 	}
 	encoded := map[string][]byte{}
 	for _, name := range s.Secrets {
-		secret, err := a.mustSecret(errcode.InvalidPipeline, name)
-		if err != nil {
-			return nil, nil, err
+		secret := a.Secret(name)
+		if secret == nil {
+			return nil, nil, MissingSecret(errcode.InvalidPipeline, "a $secret in the configuration")
 		}
 		value, err := valueOf(secret)
 		if err != nil {

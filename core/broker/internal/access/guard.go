@@ -168,7 +168,15 @@ func (g *Guard) require(
 		more = []any{"inexact_principal", id.Former}
 		hint = "; it is granted to " + id.Former + ", which is not the exact subject of the certificate"
 	}
-	g.logDenial(ctx, op, r, enforce, more...)
+	logged := r
+	// A reference to a secret may hold the value by mistake. The error must also not reveal whether the secret exists.
+	if r.Type == auth.Secret && op == auth.Read {
+		if g.Image().Access().Secret(r.Name) == nil {
+			logged.Name = withheldName
+		}
+		r.Name = withheldName
+	}
+	g.logDenial(ctx, op, logged, enforce, more...)
 	if err != nil && enforce {
 		return err
 	}
@@ -179,6 +187,9 @@ func (g *Guard) require(
 	}
 	return nil
 }
+
+// withheldName replaces the name of a referenced secret in a denial.
+const withheldName = "(name withheld)"
 
 func clip(name string) string { return name[:min(len(name), 255)] }
 

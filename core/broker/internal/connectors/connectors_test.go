@@ -67,7 +67,7 @@ func TestRefusedDefinitionsChangeNothing(t *testing.T) {
 	before := w.Parts.Meta.Image()
 	w.want(w.put(w.admin, spec{Topic: "in", Address: "127.0.0.1:3"}), errcode.OutboundNotAllowed, "--allow-outbound")
 	w.want(w.put(w.admin, spec{Topic: "none"}), errcode.UnknownTopicOrPartition, "none")
-	w.want(w.put(w.admin, spec{Topic: "in", Secret: "none"}), errcode.InvalidRequest, "none")
+	w.want(w.put(w.admin, spec{Topic: "in", Secret: "none"}), errcode.InvalidRequest, "a secret that does not exist")
 	w.want(w.put(w.admin, spec{Topic: "__consumer_groups"}), errcode.InvalidTopic, "internal")
 	_, _, err := w.sinks.Put(w.admin, api.KindSink, "s", []byte(`{"topic":"in","endpoint":"x"}`), broker.PutOptions{})
 	w.want(err, errcode.InvalidJSON, "endpoint")

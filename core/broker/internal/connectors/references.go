@@ -13,6 +13,8 @@ type References struct {
 	Secrets   []string
 	Subjects  []string
 	Addresses []string // HOST:PORT
+
+	secretPaths []string // the setting of each of Secrets
 }
 
 // ReferencesOf reads the settings that have a ref tag.
@@ -28,6 +30,9 @@ func ReferencesOf(spec any) (refs References, _ error) {
 				return refs, errcode.New(errcode.InvalidRequest, "%s: %s", r.Path, errcode.From(err).Detail)
 			}
 			r.Name = outbound.Address(u)
+		}
+		if r.Kind == settings.Secret {
+			refs.secretPaths = append(refs.secretPaths, r.Path)
 		}
 		*lists[r.Kind] = append(*lists[r.Kind], r.Name)
 	}

@@ -101,9 +101,9 @@ type Draft struct {
 	// Connector has the definition with its defaults, its references and its creator.
 	Connector *metadata.Connector
 
-	kind      kind
-	addresses []string
-	replaces  uint64 // the version that the kind compared it with; 0 for none
+	kind     kind
+	refs     References
+	replaces uint64 // the version that the kind compared it with; 0 for none
 }
 
 // Prepare validates the caller's definition of a connector. expected is as in metadata.PutConnector.
@@ -128,7 +128,7 @@ func (s *Service) Prepare(ctx context.Context, kind api.ConnectorKind, name stri
 			return nil, errcode.New(errcode.InvalidTopic, "%s is an internal topic (%s); a %s needs an ordinary topic", topic, content, kind)
 		}
 	}
-	d := &Draft{kind: k, addresses: refs.Addresses, Connector: &metadata.Connector{
+	d := &Draft{kind: k, refs: refs, Connector: &metadata.Connector{
 		Kind: string(kind), Name: name, Spec: spec, Reads: refs.Reads, Writes: refs.Writes, Secrets: refs.Secrets,
 		Creator: s.Rules.Creator(ctx),
 	}}
@@ -140,7 +140,7 @@ func (s *Service) Prepare(ctx context.Context, kind api.ConnectorKind, name stri
 
 // CheckAddresses returns OUTBOUND_NOT_ALLOWED unless this broker may connect to the addresses of a draft.
 func (s *Service) CheckAddresses(ctx context.Context, d *Draft) error {
-	for _, address := range d.addresses {
+	for _, address := range d.refs.Addresses {
 		if err := s.Outbound.Check(ctx, address); err != nil {
 			return err
 		}
@@ -171,6 +171,11 @@ func (s *Service) Command(ctx context.Context, image *metadata.Image, d *Draft, 
 	put := metadata.PutConnector{
 		Kind: c.Kind, Name: c.Name, Spec: c.Spec, Reads: c.Reads, Writes: c.Writes, Secrets: c.Secrets, Creator: c.Creator,
 		Paused: paused, Expected: &d.replaces,
+	}
+	for i, path := range d.refs.secretPaths {
+		if image.Access().Secret(d.refs.Secrets[i]) == nil {
+			return put, metadata.MissingSecret(errcode.InvalidRequest, path)
+		}
 	}
 	image, trial, err := metadata.Apply(image, metadata.Entry{At: time.Now(), Command: put})
 	if err == nil && trial.Changed {
