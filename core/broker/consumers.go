@@ -134,6 +134,14 @@ func (b *Broker) Settle(ctx context.Context, name string, action queue.Action, s
 	return b.queues.Settle(ctx, name, action, s)
 }
 
+type expectedQueueKey struct{}
+
+// ExpectQueue returns a context in which PutQueue requires settings with a dispatch.SettingsVersion. 0 requires that the
+// queue does not exist, and nil nothing.
+func ExpectQueue(ctx context.Context, version *uint64) context.Context {
+	return context.WithValue(ctx, expectedQueueKey{}, version)
+}
+
 // PutQueue makes a work queue that begins at start, or replaces the settings of the one that is there. It binds the
 // queue to the topics and views that have the names in spec now.
 func (b *Broker) PutQueue(
@@ -143,7 +151,8 @@ func (b *Broker) PutQueue(
 	if err := allow(); err != nil {
 		return nil, false, err
 	}
-	return b.queues.PutQueue(ctx, name, spec, start, allow)
+	expected, _ := ctx.Value(expectedQueueKey{}).(*uint64)
+	return b.queues.PutQueue(ctx, name, spec, start, expected, allow)
 }
 
 // DeleteQueue deletes a work queue. Its topic keeps the records.

@@ -44,6 +44,8 @@ type Request struct {
 	Partitions []int32 `json:"partitions,omitempty"`
 	// Existing refuses a Put that would create the queue.
 	Existing bool `json:"existing,omitempty"`
+	// Expected is the SettingsVersion that a Put requires, or 0 if the queue must not exist.
+	Expected *uint64 `json:"expected,omitempty"`
 }
 
 // Want is what a consumer asks for.
@@ -154,6 +156,9 @@ func (c *Coordinator) view(name string, q *queue.Queue) View {
 func (c *Coordinator) put(r *Request) (*Answer, error) {
 	answer := &Answer{}
 	return answer, c.change(r.Queue, 0, func(q *queue.Queue) (*queue.Queue, error) {
+		if err := r.checkExpected(q); err != nil {
+			return nil, err
+		}
 		switch {
 		case q == nil && r.Existing:
 			return nil, Unknown(r.Queue)

@@ -137,9 +137,9 @@ func (svc *Queues) Settle(ctx context.Context, name string, action queue.Action,
 // PutQueue implements broker.Broker.PutQueue. It calls allow after it has resolved the names in spec, so that the
 // permissions cover the topics and views that the queue is bound to.
 func (svc *Queues) PutQueue(
-	ctx context.Context, name string, spec api.QueueSpec, start fetch.OffsetSpec, allow func() error,
+	ctx context.Context, name string, spec api.QueueSpec, start fetch.OffsetSpec, expected *uint64, allow func() error,
 ) (q *api.Queue, created bool, err error) {
-	r := &dispatch.Request{Do: dispatch.Put, Queue: name}
+	r := &dispatch.Request{Do: dispatch.Put, Queue: name, Expected: expected}
 	if r.Config, err = queueConfig(name, spec); err != nil {
 		return nil, false, err
 	}

@@ -106,14 +106,25 @@ func (h Queues) Put(c *wire.Call) error {
 	if err != nil {
 		return err
 	}
-	q, created, err := h.Broker.PutQueue(c.Ctx, name, spec, start)
+	expected, err := c.Expected()
 	if err != nil {
 		return err
 	}
-	if created {
-		return c.Response.JSON(fasthttp.StatusCreated, q)
+	q, created, err := h.Broker.PutQueue(broker.ExpectQueue(c.Ctx, expected), name, spec, start)
+	if err != nil {
+		return err
 	}
-	return c.Response.JSON(fasthttp.StatusOK, q)
+	return sendQueue(c, wire.PutStatus(created), q)
+}
+
+// sendQueue sets an ETag that covers only the settings, so it cannot be used to revalidate the backlog.
+func sendQueue(c *wire.Call, status int, q *api.Queue) error {
+	version := dispatch.SettingsVersion(queue.Config{
+		Topic: q.Topic, LeaseMS: q.LeaseMS, MaxDeliveries: q.MaxDeliveries, DeadLetterTopic: q.DeadLetterTopic,
+		MaxPending: q.MaxPending, DueHeader: q.DueHeader,
+	})
+	c.HTTP.Response.Header.Set(fasthttp.HeaderETag, strconv.Quote(strconv.FormatUint(version, 10)))
+	return c.Response.JSON(status, q)
 }
 
 func (h Queues) List(c *wire.Call) error {
@@ -129,7 +140,7 @@ func (h Queues) Get(c *wire.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Response.JSON(fasthttp.StatusOK, q)
+	return sendQueue(c, fasthttp.StatusOK, q)
 }
 
 func (h Queues) Delete(c *wire.Call) error {
