@@ -93,14 +93,25 @@ func (svc *Modules) dryRun(
 	}
 	defer trial.Close()
 
+	batches, err := svc.batches(ctx, loader, trial, &req)
+	if err != nil {
+		return nil, err
+	}
 	run := &TrialRun{Partition: req.Partition, Records: req.Records}
+	if len(req.Records) > 0 {
+		run.Partition = req.partitionOf(0)
+	}
 	started := time.Now()
 	if err = trial.Run(ctx, run); err != nil {
 		return nil, fmt.Errorf("%s: %w", spec.Name, err)
 	}
 	done := &DryRunResult{Module: trial.Module, Elapsed: time.Since(started)}
-	svc.addVerdicts(done, trial, &run.Result)
-	done.setNotes(&run.Notes)
+	if len(batches) < 2 {
+		svc.addVerdicts(done, trial, &run.Result)
+		done.setNotes(&run.Notes)
+	} else if err = svc.runBatches(ctx, trial, &req, batches, done); err != nil { // run then serves only for the warnings
+		return nil, fmt.Errorf("%s: %w", spec.Name, err)
+	}
 	done.Warnings = checks.Inspect(ctx, trial, run)
 	return done, measureAlone(ctx, trial, run, done.Verdicts)
 }

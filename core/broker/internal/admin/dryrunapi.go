@@ -27,7 +27,7 @@ type DryRunRequest struct {
 	Encode   string
 	SchemaID int
 	Tables   []string
-	// Inputs and RecordTopics are as in api.DryRun. RecordPartitions, if present, replaces Partition in a run with Inputs.
+	// Inputs and RecordTopics are as in api.DryRun. RecordPartitions, if present, replaces Partition.
 	Inputs           []api.DerivationInput
 	RecordTopics     []string
 	RecordPartitions []int32

@@ -15,12 +15,26 @@ import (
 )
 
 const (
-	// maxMergedBytes bounds the outputs and the state of a dry run with inputs. Such a dry run consists of many runs, so the
-	// limit of one run does not bound it.
+	// maxMergedBytes bounds the outputs and the state of a dry run with several inputs or partitions. Such a dry run
+	// consists of many runs, so the limit of one run does not bound it.
 	maxMergedBytes = 64 << 20
 	// outputBytes is what an output counts for, besides its bytes.
 	outputBytes = 256
 )
+
+// outputSize is the size of the outputs of a dry run so far.
+type outputSize int
+
+// add counts the outputs of a run that has a State, and enforces maxMergedBytes.
+func (s *outputSize) add(run *TrialRun) error {
+	for _, e := range slices.Concat(run.Result.Own, run.Result.Routed) {
+		*s += outputSize(outputBytes + abi.RecordSize(e.Record, abi.AllFields))
+	}
+	if int(*s)+run.State.Table.Held() > maxMergedBytes {
+		return errcode.New(errcode.RecordListTooLarge, "the outputs and the state exceed %d bytes; send fewer records", maxMergedBytes)
+	}
+	return nil
+}
 
 // dryRunInputs runs a stage on the records of several inputs. Each input has its own trial, because it has its own schemas.
 func (svc *Modules) dryRunInputs(
@@ -118,7 +132,7 @@ func (svc *Modules) runMerged(ctx context.Context, trials map[string]*Trial, req
 	for i := range records {
 		records[i].OffsetDelta = int32(i) // a join tells stored records apart by their offsets
 	}
-	run, started, size := &TrialRun{State: emptyState(false)}, time.Now(), 0
+	run, started, size := &TrialRun{State: emptyState(false)}, time.Now(), outputSize(0)
 	for from, to := 0, 0; from < len(records); from = to {
 		topic, partition := req.RecordTopics[from], req.partitionOf(from)
 		for to < len(records) && req.RecordTopics[to] == topic && req.partitionOf(to) == partition {
@@ -129,11 +143,8 @@ func (svc *Modules) runMerged(ctx context.Context, trials map[string]*Trial, req
 			return err
 		}
 		run.State.Table.Commit()
-		for _, e := range slices.Concat(run.Result.Own, run.Result.Routed) {
-			size += outputBytes + abi.RecordSize(e.Record, abi.AllFields)
-		}
-		if size+run.State.Table.Held() > maxMergedBytes {
-			return errcode.New(errcode.RecordListTooLarge, "the outputs and the state exceed %d bytes; send fewer records", maxMergedBytes)
+		if err := size.add(run); err != nil {
+			return err
 		}
 		svc.addVerdicts(done, trials[topic], &run.Result)
 	}

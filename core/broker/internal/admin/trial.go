@@ -44,8 +44,8 @@ type TrialRun struct {
 	Partition int32
 	Records   []record.Record
 	Codec     record.Codec // with which outputs would be stored
-	// State, if set, makes the run continue earlier ones: it uses this state, and adds to Notes. The OffsetDelta of a record is
-	// then its offset.
+	// State, if set, makes the run continue earlier ones: it uses this state, and adds to Notes. With several inputs, the
+	// OffsetDelta of a record is then its offset.
 	State *pipeline.State
 
 	Result    pipeline.Result
@@ -94,7 +94,9 @@ func (t *Trial) Run(ctx context.Context, run *TrialRun) error {
 		in.Topic, in.Leave = t.Output, transform.RefuseRoute
 	}
 	if run.State != nil {
-		in.BaseOffset = 0
+		if len(t.Inputs) > 0 {
+			in.BaseOffset = 0
+		}
 		return t.pipeline.Run(pipeline.WithState(ctx, run.State), in, &run.Result)
 	}
 	run.Notes, run.Oversized = engine.Trial{}, nil
