@@ -64,7 +64,9 @@ type DryRun struct {
 	// The topic that a derivation writes to; topic when absent.
 	Output string `json:"output,omitempty" schema:"nullable"`
 	// As in a stage: the module gets values as JSON. The caller must be allowed to read their schemas.
-	Decode  bool     `json:"decode,omitempty" schema:"nullable"`
+	Decode bool `json:"decode,omitempty" schema:"nullable"`
+	// A record can name its own partition. Each partition runs separately, unless a derivation would repartition the
+	// records for the stage; they then share one state.
 	Records []Record `json:"records"`
 	// Return the keys and values of outputs as exact strings, as in a fetch.
 	Text bool `json:"text,omitempty" schema:"nullable"`
@@ -80,7 +82,7 @@ type DryRun struct {
 	SchemaID int      `json:"schema_id,omitempty" schema:"nullable"` // As in a stage.
 	Tables   []string `json:"tables,omitempty" schema:"nullable"`    // As in a stage.
 	// The inputs of a derivation that has several; place must be derivation. The records then have their indexes as
-	// offsets, can name their own partitions, and share one state.
+	// offsets, and share one state.
 	Inputs []DerivationInput `json:"inputs,omitempty" schema:"nullable"`
 	// With inputs: the topic of each record, in the order of the records.
 	RecordTopics []string `json:"record_topics,omitempty" schema:"nullable"`

@@ -33,6 +33,7 @@ type AccessDecision struct {
 	Principal string `json:"principal"`
 	Allowed   bool   `json:"allowed"`
 	Reason    string `json:"reason"`
+	Superuser bool   `json:"superuser,omitempty"` // The principal has every permission, and no ACL applies to it.
 }
 
 // UserSpec creates a user or changes the password: the body of PUT /v1/users/{user}.

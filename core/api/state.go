@@ -31,4 +31,22 @@ type StateEntry struct {
 	KeyBase64   []byte  `json:"key_b64,omitempty"`
 	Value       *string `json:"value,omitempty"`
 	ValueBase64 []byte  `json:"value_b64,omitempty"`
+	// The content of the entry, if the stage is the plugin join.
+	Join *JoinEntry `json:"join,omitempty"`
+}
+
+// JoinEntry has stored records of a join with the same input and join key. It is empty if the entry holds no records.
+type JoinEntry struct {
+	Topic     string       `json:"topic,omitempty"` // The input.
+	Key       *string      `json:"key,omitempty"`   // The join key, if it is valid UTF-8.
+	KeyBase64 []byte       `json:"key_b64,omitempty"`
+	Records   []JoinRecord `json:"records,omitempty"`
+}
+
+// JoinRecord is a record in the state of a join.
+type JoinRecord struct {
+	TimestampMS int64 `json:"timestamp_ms"`
+	// waiting: it has no partner yet. unmatched: it was written without a partner.
+	Status string `json:"status" schema:"enum=waiting|matched|unmatched"`
+	Value  string `json:"value,omitempty"` // JSON text; absent if the status is unmatched.
 }

@@ -252,7 +252,7 @@ func (a *assembly) startSecurity(ctx context.Context) {
 func (a *assembly) composeState() {
 	a.changelogs = derivestate.Changelogs{Topics: a.topics, Reader: a.reader, Logger: a.logger}
 	a.state = &State{guard: a.guard, reader: &derivestate.Reader{
-		Catalog: a.catalog, Leaders: a.leaders, Manager: a.manager, Fresh: a.fresh,
+		Catalog: a.catalog, Leaders: a.leaders, Manager: a.manager, Fresh: a.fresh, Loader: a.loader,
 	}}
 }
 

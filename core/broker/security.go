@@ -221,6 +221,20 @@ func (s *Security) RevokeToken(ctx context.Context, tokenID string) error {
 	return s.change(ctx, metadata.RevokeToken{ID: tokenID})
 }
 
+// ApplicableACLs lists the ACLs that decide the requests of a principal, apart from those of its groups.
+func (s *Security) ApplicableACLs(ctx context.Context, principal string) ([]api.ACL, error) {
+	all, err := s.ACLs(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	if err := auth.CheckPrincipal(principal); err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(all, func(a api.ACL) bool {
+		return principal == auth.Admin || a.Principal != principal && a.Principal != auth.Everyone
+	}), nil
+}
+
 // ACLs lists the ACLs of a principal, or all of them for "".
 func (s *Security) ACLs(ctx context.Context, principal string) ([]api.ACL, error) {
 	if err := s.guard.AllowSecurity(ctx, auth.Describe); err != nil {

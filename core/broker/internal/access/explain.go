@@ -16,7 +16,7 @@ func (g *Guard) Explain(id *auth.Identity, q api.AccessQuery) (*api.AccessDecisi
 	case id == nil:
 		return &api.AccessDecision{Principal: auth.Anonymous, Reason: "the request has no valid credentials"}, nil
 	case id.Principal == auth.Admin:
-		return &api.AccessDecision{Principal: id.Principal, Allowed: true, Reason: "it is the superuser"}, nil
+		return &api.AccessDecision{Principal: id.Principal, Allowed: true, Reason: "it is the superuser", Superuser: true}, nil
 	}
 	verdict := g.Decide(id, op, r)
 	reason := map[auth.Verdict]string{

@@ -20,6 +20,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/remedy"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/peerapi"
+	"github.com/wasmill/wasmill/core/transform"
 )
 
 const (
@@ -35,6 +36,7 @@ type Reader struct {
 	Leaders *remote.Leaders
 	Manager *derive.Manager
 	Fresh   *reconcile.Freshness
+	Loader  *transform.Loader
 }
 
 // Derivation finds a derivation by name.
@@ -66,6 +68,10 @@ func (r *Reader) Read(ctx context.Context, d *metadata.Derivation, q api.StateQu
 	if err != nil {
 		return nil, err
 	}
+	join, err := r.isJoin(ctx, stage)
+	if err != nil {
+		return nil, err
+	}
 	query := derive.StateQuery{ID: d.ID, Stage: stage.StateName, Limit: cmp.Or(q.Limit, defaultLimit)}
 	query.From, query.To = bounds(q)
 	result, size := &api.DerivationState{}, 0
@@ -82,6 +88,10 @@ func (r *Reader) Read(ctx context.Context, d *metadata.Derivation, q api.StateQu
 			p.Entries[i].Key, p.Entries[i].KeyBase64 = textOrBytes(e.Key)
 			p.Entries[i].Value, p.Entries[i].ValueBase64 = textOrBytes(e.Value)
 			size += entryBytes + len(e.Key) + len(e.Value)
+			if join {
+				p.Entries[i].Join = joinEntry(d.Declared().Sources(), e.Key, e.Value)
+				size += len(e.Key) + len(e.Value) + entryBytes*len(p.Entries[i].Join.Records)
+			}
 		}
 		if result.Stage, result.Partitions = cmp.Or(stage.ID, page.Stage), append(result.Partitions, p); query.Partition == last {
 			return result, nil

@@ -23,6 +23,7 @@ type Accounts interface {
 	CreateToken(ctx context.Context, spec api.TokenSpec) (*api.Token, error)
 	RevokeToken(ctx context.Context, tokenID string) error
 	ACLs(ctx context.Context, principal string) ([]api.ACL, error)
+	ApplicableACLs(ctx context.Context, principal string) ([]api.ACL, error)
 	AddACLs(ctx context.Context, acls []api.ACL) ([]api.ACL, error)
 	DeleteACLs(ctx context.Context, acls []api.ACL) ([]api.ACL, error)
 	Quotas(ctx context.Context) ([]api.Quota, error)
@@ -119,10 +120,14 @@ func (h Handlers) RevokeToken(c *wire.Call) error {
 }
 
 func (h Handlers) ListACLs(c *wire.Call) error {
-	if err := wire.CheckParameters(c.HTTP.QueryArgs(), []string{"principal"}); err != nil {
+	args, list, parameter := c.HTTP.QueryArgs(), h.Broker.ACLs, "principal"
+	if args.Has("applies_to") {
+		list, parameter = h.Broker.ApplicableACLs, "applies_to"
+	}
+	if err := wire.CheckParameters(args, []string{parameter}); err != nil {
 		return err
 	}
-	acls, err := h.Broker.ACLs(c.Ctx, string(c.HTTP.QueryArgs().Peek("principal")))
+	acls, err := list(c.Ctx, string(args.Peek(parameter)))
 	return reply(c).send(api.ACLList{ACLs: wire.OrEmpty(acls)}, false, err)
 }
 
