@@ -21,6 +21,8 @@ export class Broker {
   url = "";
   /** The admin token, if authentication is on. */
   readonly token: string | undefined;
+  /** The end of what the running process has logged. */
+  log = "";
   private readonly directory = mkdtempSync(join(tmpdir(), "wasmill-console-"));
   private process: ChildProcess | undefined;
 
@@ -39,15 +41,15 @@ export class Broker {
     args.push("--kafka=off", ...(this.options.auth ? ["--auth"] : []), ...(this.options.args ?? []));
     const child = spawn(binary, args, { env: this.environment({ WASMILL_ADMIN_TOKEN: this.token }) });
     this.process = child;
-    let log = "";
-    child.stderr.on("data", (chunk) => (log = (log + chunk).slice(-4000)));
+    this.log = "";
+    child.stderr.on("data", (chunk) => (this.log = (this.log + chunk).slice(-4000)));
     this.url = await new Promise<string>((resolve, reject) => {
       child.stdout.on("data", (chunk) => {
         const url = /ready on (\S+)/.exec(String(chunk))?.[1];
         if (url) resolve(url);
       });
       child.on("error", reject);
-      child.on("close", (code) => reject(new Error(`the broker exited with status ${code}:\n${log}`)));
+      child.on("close", (code) => reject(new Error(`the broker exited with status ${code}:\n${this.log}`)));
     });
     await expect.poll(async () => (await fetch(`${this.url}/readyz`)).status).toBe(200);
   }

@@ -48,22 +48,26 @@ test("applying a copied draft has the same effect as deploying it", async ({ pag
   await Promise.all([broker, twin].map((b) => seed(b, ['{"card":"1"}'])));
   const downloads: string[] = [];
   page.on("request", (request) => downloads.push(request.url()));
-  await page.goto(broker.ui("/workbench?topic=orders"));
-  await addPlugin(page, "redact");
-  await button(page, "JavaScript").click();
-  await writeScript(page, "// a comment \n\n  export const transform = (r, out) => out.keepValue(`${r.value}`);");
-  await stage(page, 1).getByRole("tab", { name: "Config" }).click();
-  await replaceText(page, "Configuration JSON", config);
-  await stage(page, 1).getByRole("tab", { name: "Options" }).click();
-  await page.getByLabel("Allowed routes").fill("none");
-  await page.getByLabel("Fuel per record").fill("50000000");
+  async function writeDraft() {
+    await page.goto(broker.ui("/workbench?topic=orders"));
+    await addPlugin(page, "redact");
+    await button(page, "JavaScript").click();
+    await writeScript(page, "// a comment \n\n  export const transform = (r, out) => out.keepValue(`${r.value}`);");
+    await stage(page, 1).getByRole("tab", { name: "Config" }).click();
+    await replaceText(page, "Configuration JSON", config);
+    await stage(page, 1).getByRole("tab", { name: "Options" }).click();
+    await page.getByLabel("Allowed routes").fill("none");
+    await page.getByLabel("Fuel per record").fill("50000000");
+  }
+  await writeDraft();
   expect(downloads.join()).not.toContain("ManifestDialog");
 
   for (const [place, action, path] of [
-    ["Write pipeline", "Activate", "/v1/topics/orders/pipeline"],
     ["Derivation", "Save as derivation", "/v1/derivations/orders-derived"],
     ["View", "Save as view", "/v1/views/orders-view"],
+    ["Write pipeline", "Activate", "/v1/topics/orders/pipeline"],
   ] as const) {
+    if (place !== "Derivation") await writeDraft(); // a saved derivation or view takes the draft with it
     await button(page, place).click();
     await button(page, "Copy as YAML").click();
     await expect(dialog(page)).toContainText("builtin: redact");

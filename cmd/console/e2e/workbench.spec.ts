@@ -179,7 +179,10 @@ test("each action has the same effect as the command that it shows", async ({ pa
 
   await button(page, "View").click();
   await act("Save as view", () => page.getByLabel("View name").fill("-public"));
-  await button(page, "Derivation").click();
+  await page.goto(broker.ui("/workbench?topic=orders&as=derivation"));
+  await addPlugin(page, "redact");
+  await button(page, "JavaScript").click();
+  await writeScript(page, script);
   await act("Save as derivation");
   for (const topic of ["-public", "orders-derived"]) {
     await expect

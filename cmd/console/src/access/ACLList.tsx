@@ -1,10 +1,23 @@
 import { Plus } from "lucide-react";
 import { useState } from "react";
 import { request, useApi, type ACL as RequestedACL } from "../api";
-import { Badge, Button, ConfirmDialog, Empty, Loaded, PageHeader, Table, toast, type Column } from "../ui";
+import {
+  Badge,
+  Button,
+  ConfirmDialog,
+  Empty,
+  Loaded,
+  Notice,
+  PageHeader,
+  Table,
+  toast,
+  useSearchParam,
+  type Column,
+} from "../ui";
 import { CreateACL } from "./CreateACL";
 import { DialogButton, useDenied } from "./DialogButton";
 import { LogModeNotice, RequiresAuthentication } from "./AuthenticationMode";
+import { SuperuserNotice, useSuperuser } from "./SuperuserNotice";
 
 /** The broker lists ACLs with their roles expanded and their defaults filled in. */
 type ACL = Required<Omit<RequestedACL, "role">>;
@@ -15,7 +28,9 @@ const describe = (acl: ACL) =>
   `${acl.principal} ${acl.permission} ${acl.operation} on ${acl.resource_type} ${resourceName(acl)}`;
 
 function ACLs() {
-  const query = useApi<{ acls: ACL[] }>("/v1/acls");
+  const [principal, setPrincipal] = useSearchParam("for");
+  const superuser = useSuperuser(principal);
+  const query = useApi<{ acls: ACL[] }>("/v1/acls", { query: { applies_to: principal || undefined } });
   const readOnly = useDenied(["alter", "security"]);
   const [deleting, setDeleting] = useState<ACL>();
 
@@ -71,6 +86,15 @@ function ACLs() {
         }
       />
       <LogModeNotice />
+      {principal && (
+        <Notice>
+          These ACLs apply to {principal}. Those of the groups in its credentials apply too.{" "}
+          <Button small onClick={() => setPrincipal("")}>
+            Show all ACLs
+          </Button>
+        </Notice>
+      )}
+      {superuser && <SuperuserNotice principal={principal} />}
       <Loaded query={query}>
         {({ acls }) => (
           <Table
@@ -79,7 +103,9 @@ function ACLs() {
             columns={columns}
             rowKey={(a) => JSON.stringify(a)}
             filter={describe}
-            empty={<Empty title="No ACLs">With authentication on, only the superuser has access.</Empty>}
+            empty={
+              <Empty title="No ACLs">{!principal && "With authentication on, only the superuser has access."}</Empty>
+            }
           />
         )}
       </Loaded>

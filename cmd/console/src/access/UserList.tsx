@@ -2,75 +2,12 @@ import { Plus } from "lucide-react";
 import { useState } from "react";
 import { Link } from "wouter";
 import { path, request, useApi, type User, type UserList as Users } from "../api";
-import {
-  Button,
-  ConfirmDialog,
-  Empty,
-  Field,
-  FormDialog,
-  formatTime,
-  Loaded,
-  PageHeader,
-  Table,
-  toast,
-  type Column,
-} from "../ui";
+import { Button, ConfirmDialog, Empty, formatTime, Loaded, PageHeader, Table, toast, type Column } from "../ui";
 import { DialogButton, useDenied } from "./DialogButton";
 import { LogModeNotice, RequiresAuthentication } from "./AuthenticationMode";
 import { CreatedConnectors } from "./CreatedConnectors";
+import { PasswordDialog } from "./PasswordDialog";
 import { Tokens } from "./Tokens";
-
-/** Creates a user, or changes the password of the given one. */
-function PasswordDialog({ user, onClose }: { user?: string; onClose: () => void }) {
-  const [name, setName] = useState(user ?? "");
-  const [password, setPassword] = useState("");
-  const [repeated, setRepeated] = useState("");
-
-  async function save() {
-    if (password !== repeated) throw new Error("The passwords do not match.");
-    // PUT would replace the password of an existing user.
-    if (!user && (await request<Users>("/v1/users")).users?.some((other) => other.name === name)) {
-      throw new Error(`User ${name} already exists.`);
-    }
-    await request(path`/v1/users/${name}`, { method: "PUT", json: { password } });
-    toast(user ? `Changed the password of ${name}.` : `Created user ${name}.`);
-  }
-
-  return (
-    <FormDialog
-      title={user ? `Change the password of ${user}` : "Create user"}
-      action={user ? "Save" : "Create"}
-      onSubmit={save}
-      onClose={onClose}
-    >
-      {user ? (
-        <p>This also revokes the user's login tokens.</p>
-      ) : (
-        <Field label="Name" hint="A new user has no permissions until an ACL grants them.">
-          <input required value={name} onChange={(e) => setName(e.target.value)} autoComplete="off" />
-        </Field>
-      )}
-      <Field label="New password" hint="At least 8 characters">
-        <input
-          required
-          type="password"
-          value={password}
-          onChange={(e) => setPassword(e.target.value)}
-          autoComplete="new-password"
-        />
-      </Field>
-      <Field label="Repeat password">
-        <input
-          required
-          type="password"
-          value={repeated}
-          onChange={(e) => setRepeated(e.target.value)}
-          autoComplete="new-password"
-        />
-      </Field>
-    </FormDialog>
-  );
-}
 
 function UsersAndTokens() {
   const query = useApi<Users>("/v1/users");
@@ -85,7 +22,7 @@ function UsersAndTokens() {
 
   const columns: Column<User>[] = [
     { header: "Name", cell: (u) => u.name, sort: (u) => u.name },
-    { header: "Permissions", cell: (u) => <Link href={path`/acls?q=${`User:${u.name}`}`}>Show ACLs</Link> },
+    { header: "Permissions", cell: (u) => <Link href={path`/acls?for=${`User:${u.name}`}`}>Show ACLs</Link> },
     { header: "Password changed", cell: (u) => formatTime(u.updated_at), sort: (u) => Date.parse(u.updated_at) },
     {
       header: "",

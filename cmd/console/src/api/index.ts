@@ -1,4 +1,5 @@
 export { WasmillError } from "@wasmill/client";
+export { expectUnchanged } from "./conflict";
 export { queryClient, useAction, useApi, useIdentity, type QueryOptions } from "./hooks";
 export { parseJSON, stringifyJSON, type Int } from "./json";
 export { Loader } from "./loader";

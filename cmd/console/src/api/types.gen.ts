@@ -276,6 +276,8 @@ export interface AccessDecision {
   principal: string;
   allowed: boolean;
   reason: string;
+  /** The principal has every permission, and no ACL applies to it. */
+  superuser?: boolean;
 }
 
 /** AccessQuery asks whether an operation is permitted: the body of POST /v1/auth/check. */
@@ -966,6 +968,7 @@ export interface DryRunRequest {
   output?: string | null;
   /** As in a stage: the module gets values as JSON. The caller must be allowed to read their schemas. */
   decode?: boolean | null;
+  /** A record can name its own partition. Each partition runs separately, unless a derivation would repartition the records for the stage; they then share one state. */
   records: Record[];
   /** Return the keys and values of outputs as exact strings, as in a fetch. */
   text?: boolean | null;
@@ -981,7 +984,7 @@ export interface DryRunRequest {
   schema_id?: number | null;
   /** As in a stage. */
   tables?: string[] | null;
-  /** The inputs of a derivation that has several; place must be derivation. The records then have their indexes as offsets, can name their own partitions, and share one state. */
+  /** The inputs of a derivation that has several; place must be derivation. The records then have their indexes as offsets, and share one state. */
   inputs?: DerivationInput[] | null;
   /** With inputs: the topic of each record, in the order of the records. */
   record_topics?: string[] | null;
@@ -1347,6 +1350,25 @@ export interface JoinCounts {
   unmatched: Int;
   /** Arrived too late to be joined. */
   late: Int;
+}
+
+/** JoinEntry has stored records of a join with the same input and join key. It is empty if the entry holds no records. */
+export interface JoinEntry {
+  /** The input. */
+  topic?: string;
+  /** The join key, if it is valid UTF-8. */
+  key?: string;
+  key_b64?: string;
+  records?: JoinRecord[];
+}
+
+/** JoinRecord is a record in the state of a join. */
+export interface JoinRecord {
+  timestamp_ms: Int;
+  /** waiting: it has no partner yet. unmatched: it was written without a partner. */
+  status: "waiting" | "matched" | "unmatched";
+  /** JSON text; absent if the status is unmatched. */
+  value?: string;
 }
 
 /** Joined is the response to POST /v1/brokers. */
@@ -2488,6 +2510,8 @@ export interface StateEntry {
   key_b64?: string;
   value?: string;
   value_b64?: string;
+  /** The content of the entry, if the stage is the plugin join. */
+  join?: JoinEntry;
 }
 
 /** StatePartition is the selected state of one source partition, as of its last checkpoint. */

@@ -3,6 +3,7 @@ import { useLocation } from "wouter";
 import { hasStatus, request, type ConnectorKind } from "../api";
 import { Field, FormDialog, toast } from "../ui";
 import { specOf, type Values } from "./forms";
+import { submitWithSecrets } from "./secrets";
 import { SettingFields } from "./SettingFields";
 import { settings } from "./settings.gen";
 import { connectorHref, connectorURL } from "./summary";
@@ -12,14 +13,17 @@ export function CreateDialog({ kind, onClose }: { kind: ConnectorKind; onClose: 
   const [name, setName] = useState("");
   const [values, setValues] = useState<Values>({});
 
-  async function create() {
-    const options = { method: "PUT", json: specOf(settings[kind], values), headers: { "If-None-Match": "*" } };
+  async function put(json: object) {
     try {
-      await request(connectorURL({ kind, name }), options);
+      await request(connectorURL({ kind, name }), { method: "PUT", json, headers: { "If-None-Match": "*" } });
     } catch (error) {
       throw hasStatus(error, 412) ? new Error(`A ${kind} named ${name} already exists.`) : error;
     }
-    toast(`Created ${kind} ${name}.`);
+  }
+
+  async function create() {
+    const secrets = await submitWithSecrets(`${kind}-${name}`, (names) => specOf(settings[kind], values, names), put);
+    toast(`Created ${kind} ${name}${secrets.map((secret) => ` and secret ${secret}`).join("")}.`);
     navigate(connectorHref({ kind, name }));
   }
 

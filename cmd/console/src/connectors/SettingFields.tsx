@@ -1,8 +1,7 @@
-import type { ComponentProps } from "react";
 import { useApi, type SecretList } from "../api";
 import { NameInput, TopicInput } from "../topics/TopicInput";
-import { Checkbox, Field } from "../ui";
-import { variantKey, variantsOf, visibleSettings, type Values } from "./forms";
+import { Checkbox, Field, Notice, plural } from "../ui";
+import { secretsIn, variantKey, variantsOf, visibleSettings, type Values } from "./forms";
 import type { Setting } from "./types";
 import "./connectors.css";
 
@@ -11,9 +10,54 @@ interface Form {
   onChange: (path: string, value: string) => void;
 }
 
-function SecretInput(props: ComponentProps<typeof TopicInput>) {
-  const { data } = useApi<SecretList>("/v1/secrets", { refresh: false });
-  return <NameInput {...props} names={data?.secrets.map((secret) => secret.name) ?? []} />;
+interface SecretFieldProps {
+  setting: Setting;
+  value: string;
+  onChange: (value: string) => void;
+}
+
+/** Says whether its text names stored secrets or will be stored. */
+function SecretField({ setting: { type, label, hint, required }, value, onChange }: SecretFieldProps) {
+  const { data } = useApi<SecretList>("/v1/secrets");
+  const names = data?.secrets.map((secret) => secret.name) ?? [];
+  const pairValues = () => value.split("\n").map((line) => line.slice(line.indexOf("=") + 1).trim());
+  const texts = (type === "list" ? secretsIn(value) : type === "map" ? pairValues() : [value.trim()]).filter(Boolean);
+  const unknown = texts.filter((text) => !names.includes(text)).length;
+  const usage = `Paste the value to store it as a new secret, or enter the name of a stored one.${type === "list" ? " Separate several with commas." : ""}`;
+  return (
+    <>
+      <Field label={label} hint={`${hint} ${usage}`}>
+        {type === "map" ? (
+          <textarea
+            rows={2}
+            placeholder="NAME=SECRET, one per line"
+            spellCheck={false}
+            value={value}
+            onChange={(e) => onChange(e.target.value)}
+          />
+        ) : (
+          <NameInput
+            required={required}
+            spellCheck={false}
+            names={names}
+            value={value}
+            onChange={onChange}
+            onPaste={(event) => {
+              const pasted = event.clipboardData.getData("text").trim();
+              if (!pasted.includes("\n")) return;
+              event.preventDefault(); // the input would remove the line breaks of a PEM key
+              onChange(pasted);
+            }}
+          />
+        )}
+      </Field>
+      {data && unknown > 0 && (
+        <Notice tone="warning">
+          {label}: no stored secret has this name, so the text will be the value of {plural(unknown, "new secret")}.
+        </Notice>
+      )}
+    </>
+  );
 }
 
 function inputFor(setting: Setting, value: string, onChange: (value: string) => void) {
@@ -31,12 +75,9 @@ function inputFor(setting: Setting, value: string, onChange: (value: string) => 
     );
   }
   if (type === "pem") return <textarea {...shared} rows={3} onChange={onInput} />;
-  if (type === "map") {
-    const placeholder = `NAME=${ref === "secret" ? "SECRET" : "VALUE"}, one per line`;
-    return <textarea {...shared} rows={2} placeholder={placeholder} onChange={onInput} />;
-  }
+  if (type === "map")
+    return <textarea {...shared} rows={2} placeholder="NAME=VALUE, one per line" onChange={onInput} />;
   if (ref === "input" || ref === "output") return <TopicInput {...shared} onChange={onChange} />;
-  if (ref === "secret") return <SecretInput {...shared} onChange={onChange} />;
   return <input {...shared} type={type === "number" ? type : "text"} onChange={onInput} autoComplete="off" />;
 }
 
@@ -71,6 +112,8 @@ function SettingField({ setting, variants, ...form }: Form & { setting: Setting;
       </div>
     );
   }
+  if (setting.ref === "secret")
+    return <SecretField setting={setting} value={value} onChange={(text) => form.onChange(path, text)} />;
   return (
     <Field label={label} hint={type === "list" ? `${hint} Separate several with commas.` : hint}>
       {inputFor(setting, value, (text) => form.onChange(path, text))}

@@ -1,4 +1,5 @@
 // The fields of the dialog that creates a connector, and their conversion to a spec.
+import type { NameSecret } from "./secrets";
 import type { Setting } from "./types";
 
 /** The text of each setting by its path. A checked box has any text. */
@@ -38,6 +39,19 @@ function parsePairs(label: string, text: string): Record<string, string> {
   return Object.fromEntries(pairs);
 }
 
+/** The value of a secret may contain spaces, so only commas separate several. */
+export const secretsIn = (list: string) =>
+  list
+    .split(",")
+    .map((text) => text.trim())
+    .filter(Boolean);
+
+function convertSecrets({ type, label, path }: Setting, text: string, nameSecret: NameSecret): unknown {
+  if (type === "list") return secretsIn(text).map((one) => nameSecret(path, one));
+  if (type !== "map") return nameSecret(path, text);
+  return Object.fromEntries(Object.entries(parsePairs(label, text)).map(([key, one]) => [key, nameSecret(path, one)]));
+}
+
 function convert({ type, label }: Setting, text: string): unknown {
   switch (type) {
     case "list":
@@ -59,14 +73,15 @@ function convert({ type, label }: Setting, text: string): unknown {
 type Spec = Record<string, unknown>;
 
 /** Adds the visible settings that are not empty to a spec. */
-export function specOf(settings: Setting[], values: Values, spec: Spec = {}): Spec {
+export function specOf(settings: Setting[], values: Values, nameSecret: NameSecret, spec: Spec = {}): Spec {
   for (const setting of visibleSettings(settings, values)) {
     const text = values[setting.path]?.trim() ?? "";
     if (!text && setting.type !== "variant") continue;
     const names = setting.path.split(".");
     const last = names.pop() ?? "";
-    names.reduce((parent, name) => (parent[name] ??= {}) as Spec, spec)[last] = convert(setting, text);
-    if (setting.type === "optional") specOf(setting.fields ?? [], values, spec);
+    const value = setting.ref === "secret" ? convertSecrets(setting, text, nameSecret) : convert(setting, text);
+    names.reduce((parent, name) => (parent[name] ??= {}) as Spec, spec)[last] = value;
+    if (setting.type === "optional") specOf(setting.fields ?? [], values, nameSecret, spec);
   }
   return spec;
 }

@@ -1,11 +1,36 @@
+import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { useLocation } from "wouter";
-import { path, request, type Queue } from "../api";
+import { parseJSON, path, request, send, type Queue } from "../api";
 import { TopicInput } from "../topics/TopicInput";
-import { Field, FormDialog, Notice, toast } from "../ui";
+import { Dialog, Field, FormDialog, Loaded, Notice, toast } from "../ui";
 
 /** Creates a queue, or edits the given one. */
 export function QueueDialog({ queue, onClose }: { queue?: Queue; onClose: () => void }) {
+  return queue ? <EditDialog name={queue.queue} onClose={onClose} /> : <QueueForm onClose={onClose} />;
+}
+
+/** Reads the settings once, with the ETag that identifies them. */
+function EditDialog({ name, onClose }: { name: string; onClose: () => void }) {
+  const query = useQuery({
+    queryKey: ["queue settings", name],
+    queryFn: async ({ signal }) => {
+      const response = await send(path`/v1/queues/${name}`, { signal });
+      const etag = response.headers.get("ETag")?.replace(/^W\//, ""); // a proxy that compresses makes it weak
+      return { queue: parseJSON<Queue>(await response.text()), etag };
+    },
+    staleTime: "static",
+    gcTime: 0,
+  });
+  if (query.data) return <QueueForm {...query.data} onClose={onClose} />;
+  return (
+    <Dialog title={`Settings of ${name}`} onClose={onClose}>
+      <Loaded query={query}>{() => null}</Loaded>
+    </Dialog>
+  );
+}
+
+function QueueForm({ queue, etag, onClose }: { queue?: Queue; etag?: string; onClose: () => void }) {
   const [, navigate] = useLocation();
   const [name, setName] = useState(queue?.queue ?? "");
   const [topic, setTopic] = useState(queue?.topic ?? "");
@@ -17,11 +42,6 @@ export function QueueDialog({ queue, onClose }: { queue?: Queue; onClose: () => 
   const [dueHeader, setDueHeader] = useState(queue?.due_header ?? "");
 
   async function save() {
-    if (!queue) {
-      // PUT would replace the settings of an existing queue.
-      const { queues } = await request<{ queues: Queue[] }>("/v1/queues");
-      if (queues.some((other) => other.queue === name)) throw new Error(`Queue ${name} already exists.`);
-    }
     const json = {
       topic,
       start: queue ? undefined : start,
@@ -31,7 +51,8 @@ export function QueueDialog({ queue, onClose }: { queue?: Queue; onClose: () => 
       max_pending: Number(pending),
       due_header: dueHeader || undefined,
     };
-    await request(path`/v1/queues/${name}`, { method: "PUT", json });
+    const headers: Record<string, string> = queue ? { "If-Match": etag ?? "" } : { "If-None-Match": "*" };
+    await request(path`/v1/queues/${name}`, { method: "PUT", json, headers });
     toast(`Saved queue ${name}.`);
     if (!queue) navigate(path`/queues/${name}`);
   }

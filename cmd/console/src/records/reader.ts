@@ -1,10 +1,11 @@
 // Reads the partitions of a topic into a bounded list of rows: live from the end, or in pages from a position.
 import { path, request, WasmillError, type PartitionState, type SearchProgress, type Topic } from "../api";
-import { decodeSchemas, fetchPage, withTimeout, type FetchedRecord, type Source } from "./fetch";
+import { decodeSchemas, fetchPage, timestampOf, withTimeout, type FetchedRecord, type Source } from "./fetch";
 import { matcher, rowOf, type Row } from "./row";
 
 export const maxRows = 1000;
 const pageRows = 100;
+const minFetchRows = 25;
 /** The offsets that a live tail reads per round, and a search per request. A tail skips any more. */
 const roundOffsets = 1000;
 const roundInterval = 500;
@@ -73,10 +74,24 @@ interface Cursor {
   first?: bigint;
   end: bigint;
   blocked?: boolean;
+  /** The latest timestamp that has been fetched. */
+  reached: number;
+  /** The fetched records that are not listed yet. */
+  waiting: Fetched[];
+}
+
+interface Fetched {
+  cursor: Cursor;
+  /** The cursor's time at this record. It never decreases, so a partition stays in offset order. */
+  reached: number;
+  /** Absent if the record does not match. */
+  row?: Row;
 }
 
 const backlogOf = ({ next, end }: Cursor) => (typeof next === "string" ? 1n : end > next ? end - next : 0n);
-const timeOf = ({ timestamp }: Row) => (typeof timestamp === "string" ? Date.parse(timestamp) : Number(timestamp ?? 0));
+const timeOf = (timestamp: Row["timestamp"]) =>
+  typeof timestamp === "string" ? Date.parse(timestamp) : Number(timestamp ?? 0);
+const byTime = (a: Row, b: Row) => timeOf(a.timestamp) - timeOf(b.timestamp) || a.partition - b.partition;
 
 /** A failed partition still serves reads. The offsets of a partition with another error are unknown. */
 export function checkReadable({ partition, state, error }: PartitionState): WasmillError | undefined {
@@ -139,7 +154,8 @@ export class Reader {
   private stateAfter(error: unknown): Progress["state"] {
     if (error) return error instanceof WasmillError && error.retriable ? this.progress.state : "failed";
     if (this.live) return "reading";
-    if ([...this.cursors.values()].every((cursor) => backlogOf(cursor) === 0n)) return "end";
+    if ([...this.cursors.values()].every((cursor) => backlogOf(cursor) === 0n && cursor.waiting.length === 0))
+      return "end";
     return this.progress.matched >= this.wanted ? "more" : "reading";
   }
 
@@ -150,16 +166,31 @@ export class Reader {
     const errors: unknown[] = this.updateCursors(topic);
     const behind = [...this.cursors.values()].filter((cursor) => backlogOf(cursor) > 0n || this.probes(cursor));
     if (this.live) this.skipBacklog(behind);
-    const share = this.live ? Infinity : Math.max(1, Math.ceil((this.wanted - this.progress.matched) / behind.length));
-    const rows: Row[] = [];
+    const limit = this.fetchLimit(behind.length);
+    const due = behind.filter((cursor) => cursor.waiting.length < limit);
+    const failed = new Set<Cursor>();
     const work = async () => {
-      for (let cursor; !signal.aborted && (cursor = behind.pop());) {
-        await this.readPartition(cursor, share, rows, signal).catch((error: unknown) => errors.push(error));
+      for (let cursor; !signal.aborted && (cursor = due.pop());) {
+        try {
+          await this.readPartition(cursor, limit, signal);
+        } catch (error) {
+          errors.push(error);
+          failed.add(cursor);
+        }
       }
     };
     await Promise.all(Array.from({ length: concurrentFetches }, work));
-    this.add(rows); // also after an abort, because the cursors have advanced
+    signal.throwIfAborted();
+    this.list(behind.filter((cursor) => backlogOf(cursor) > 0n && !failed.has(cursor)));
     if (errors.length > 0) throw errors[0];
+  }
+
+  private fetchLimit(partitions: number): number {
+    const { filter, deadLetters } = this.selection;
+    if (this.live || filter || deadLetters) return roundOffsets;
+    const missing = Math.max(1, this.wanted - this.progress.matched);
+    const share = Math.ceil(missing / Math.max(partitions, 1));
+    return this.selection.where ? share : Math.min(missing, Math.max(share, minFetchRows));
   }
 
   /** A search also asks a partition that seems to be read, because only the response shows an open transaction. */
@@ -181,7 +212,13 @@ export class Reader {
       const [first, end] = [BigInt(state.log_start_offset), BigInt(state.high_watermark)];
       const newest = end - recent > first ? end - recent : first;
       const next = this.live ? newest : start === "earliest" ? first : start;
-      const cursor = this.cursors.get(state.partition) ?? { partition: state.partition, next, end };
+      const cursor = this.cursors.get(state.partition) ?? {
+        partition: state.partition,
+        next,
+        end,
+        reached: -Infinity,
+        waiting: [],
+      };
       if (typeof cursor.next === "bigint" && cursor.next < first) {
         cursor.next = first;
         this.progress = { ...this.progress, deleted: true };
@@ -205,31 +242,21 @@ export class Reader {
     this.lastRound = now;
   }
 
-  /** Appends up to `share` matching records to rows. */
-  private async readPartition(cursor: Cursor, share: number, rows: Row[], signal: AbortSignal): Promise<void> {
-    const { filter, deadLetters, where } = this.selection;
-    const limit = filter || deadLetters ? roundOffsets : Math.min(share, roundOffsets);
+  private async readPartition(cursor: Cursor, limit: number, signal: AbortSignal): Promise<void> {
+    const { where } = this.selection;
     const { partition, next: offset } = cursor;
     const page = await fetchPage(this.selection, { partition, offset, limit, where, signal });
     await decodeSchemas(page.records, signal);
     signal.throwIfAborted();
     if (page.next === cursor.next) cursor.end = page.next; // an open transaction holds back the rest
     cursor.next = page.next;
-    let { read, undecoded } = this.progress;
-    let taken = 0;
+    let { undecoded } = this.progress;
     for (const record of page.records) {
-      // The broker's counts cover the whole page of a search.
-      if (taken === share && !page.search) {
-        cursor.next = BigInt(record.offset);
-        break;
-      }
-      if (!page.search) read++;
       if (record.decoded?.value?.error) undecoded++;
-      if (!this.matches(record)) continue;
-      taken++;
-      rows.push(rowOf(record));
+      cursor.reached = Math.max(cursor.reached, timeOf(timestampOf(record)));
+      cursor.waiting.push({ cursor, reached: cursor.reached, row: this.matches(record) ? rowOf(record) : undefined });
     }
-    this.progress = { ...this.progress, read, undecoded };
+    this.progress = { ...this.progress, undecoded };
     if (page.search) this.countSearched(cursor, page.search);
   }
 
@@ -247,11 +274,34 @@ export class Reader {
     };
   }
 
-  private add(added: Row[]): void {
-    if (added.length === 0) return;
-    if (this.cursors.size > 1) added.sort((a, b) => timeOf(a) - timeOf(b) || a.partition - b.partition);
-    const { rows, matched } = this.progress;
-    const kept = this.live ? [...added.reverse(), ...rows].slice(0, maxRows) : [...rows, ...added].slice(-maxRows);
-    this.progress = { ...this.progress, rows: kept, matched: matched + added.length };
+  /**
+   * Moves waiting records to the rows. A page takes only those that no record of an unfinished partition can precede. A
+   * live tail and a search take all: their partitions may have no further match for a long time.
+   */
+  private list(unfinished: Cursor[]): void {
+    const { where } = this.selection;
+    const paged = !this.live && !where;
+    const horizon = paged ? Math.min(...unfinished.map((cursor) => cursor.reached)) : Infinity;
+    const cursors = [...this.cursors.values()];
+    const ready = cursors.flatMap((cursor) => cursor.waiting).filter(({ reached }) => reached <= horizon);
+    ready.sort((a, b) => a.reached - b.reached || a.cursor.partition - b.cursor.partition);
+    const { rows, matched, read } = this.progress;
+    const added: Row[] = [];
+    let taken = 0;
+    for (const { cursor, row } of ready) {
+      if (paged && matched + added.length >= this.wanted) break;
+      cursor.waiting.shift();
+      taken++;
+      if (row) added.push(row);
+    }
+    if (taken === 0) return;
+    const all = this.live ? [...added.toReversed(), ...rows] : [...rows, ...added];
+    if (where && !this.live && cursors.length > 1) all.sort(byTime);
+    this.progress = {
+      ...this.progress,
+      rows: this.live ? all.slice(0, maxRows) : all.slice(-maxRows),
+      matched: matched + added.length,
+      read: where ? read : read + taken, // the broker counts for a search
+    };
   }
 }

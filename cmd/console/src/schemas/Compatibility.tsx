@@ -1,6 +1,6 @@
 import { useState } from "react";
 import { DialogButton } from "../access/DialogButton";
-import { path, request, useApi } from "../api";
+import { expectUnchanged, hasStatus, path, request, useApi } from "../api";
 import { ErrorNotice, Field, FormDialog, toast } from "../ui";
 
 const levels: Record<string, string> = {
@@ -17,8 +17,13 @@ type Config = { compatibilityLevel: string };
 
 /** current is empty for a subject that uses the global level. */
 function LevelDialog({ url, current, onClose }: { url: string; current: string; onClose: () => void }) {
+  const [opened] = useState(current);
   const [level, setLevel] = useState(current);
   async function save() {
+    const stored = await request<Config>(url).catch((error: unknown) =>
+      hasStatus(error, 404) ? null : Promise.reject(error),
+    );
+    expectUnchanged("The compatibility level", opened, stored?.compatibilityLevel ?? "");
     await request(url, level ? { method: "PUT", json: { compatibility: level } } : { method: "DELETE" });
     toast("Saved the compatibility level.");
   }

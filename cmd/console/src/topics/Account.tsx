@@ -1,6 +1,6 @@
 // Shows what became of the input records of a pipeline, view or derivation.
 import { useState } from "react";
-import type { Account, JoinCounts, RecordOutcome } from "../api";
+import type { Account, JoinCounts, RecordOutcome, StageLookups } from "../api";
 import { Dialog, formatInt, formatTime, LongText, Notice, plural, Table } from "../ui";
 import "./account.css";
 
@@ -20,6 +20,9 @@ const reasonOf = ({ last_stage, last_reason }: RecordOutcome) => [last_stage, la
 
 const joinText = ({ matched, unmatched, late }: JoinCounts) =>
   `Join: ${formatInt(matched)} matched, ${formatInt(unmatched)} unmatched, ${formatInt(late)} late`;
+
+const lookupText = ({ stage, module, found, missed }: StageLookups) =>
+  `Lookups of stage ${stage} (${module}): ${formatInt(found)} found, ${formatInt(missed)} missed`;
 
 function lastReason(account: Account): string | undefined {
   const time = (outcome: RecordOutcome) => Date.parse(outcome.last_at ?? "") || 0;
@@ -44,6 +47,10 @@ function Details({ account }: { account: Account }) {
         ]}
       />
       {account.join && <p>{joinText(account.join)}</p>}
+      {account.lookups?.stages.map((counts) => (
+        <p key={counts.stage}>{lookupText(counts)}</p>
+      ))}
+      {account.lookups?.problem && <Notice tone="warning">{account.lookups.problem}</Notice>}
       {account.late !== undefined && <p>Aggregate: {formatInt(account.late)} late</p>}
       {discarded.records > 0 && (
         <Notice tone={account.problem ? "danger" : "neutral"}>
@@ -75,6 +82,13 @@ export function AccountSummary({ name, account }: { name: string; account: Accou
         {text}
       </button>
       {account.join && <div className="small muted">{joinText(account.join)}</div>}
+      {account.lookups?.stages
+        .filter((counts) => counts.missed > 0)
+        .map((counts) => (
+          <div key={counts.stage} className="small muted">
+            {lookupText(counts)}
+          </div>
+        ))}
       {reason && (
         <div className={`small ${account.problem ? "text-danger" : "muted"}`}>
           <LongText limit={120}>{reason}</LongText>

@@ -1,5 +1,5 @@
 import { useState } from "react";
-import { path, request, type Topic } from "../api";
+import { expectUnchanged, path, request, type Topic } from "../api";
 import { Field, FormDialog, Notice, toast } from "../ui";
 import { changedSettings, mayDeleteRecords, readable, settingsOf } from "./settings";
 
@@ -25,7 +25,16 @@ export function SettingsDialog(props: { topic: Topic; onClose: () => void }) {
   ].filter(Boolean);
   const unchanged = Object.values(json).every((value) => value === undefined);
 
+  const replaced = (t: Topic) => [
+    t.id,
+    json.partitions && t.partitions,
+    json.replication && t.replication,
+    Object.keys(config).map((key) => t.config?.[key]),
+  ];
+
   async function save() {
+    const current = await request<Topic>(path`/v1/topics/${topic.name}`);
+    expectUnchanged(`Topic ${topic.name}`, replaced(topic), replaced(current));
     await request(path`/v1/topics/${topic.name}`, { method: "PATCH", json });
     toast(`Saved the settings of ${topic.name}.`);
   }

@@ -5,7 +5,7 @@ import { path, request, useAction, useApi, WasmillError, type ProduceResult, typ
 import { Button, CodeBlock, ErrorNotice, LinkButton, Loaded, PageHeader, plural, wasmill } from "../ui";
 import { urlOf } from "../workbench/action";
 import { newStage } from "../workbench/model";
-import { loadDraft, saveDraft, useDraftKey } from "../workbench/useDraft";
+import { useDraftStore } from "../workbench/useDraft";
 import { sampleOrders } from "./orders";
 import "./welcome.css";
 
@@ -51,12 +51,13 @@ export default function WelcomePage() {
   const [, navigate] = useLocation();
   const query = useApi<Topic | null>(path`/v1/topics/${topic}`, { optional: true });
   const produce = useAction(produceOrders);
-  const draftKey = useDraftKey(urlOf("write", topic));
+  const drafts = useDraftStore();
   const records = query.data?.records ?? 0;
   const transformed = Boolean(query.data?.pipeline_version);
   function openWorkbench() {
     const stages = [newStage("pii", { kind: "plugin", plugin: "pii" }, '{"detect":["email","card"]}')];
-    if (!transformed && !loadDraft(draftKey)) saveDraft(draftKey, { stages, version: 0 });
+    const url = urlOf("write", topic);
+    if (!transformed) drafts.save(url, { write: { stages, version: 0 }, ...drafts.load(url) });
     navigate(path`/workbench?topic=${topic}`);
   }
   return (

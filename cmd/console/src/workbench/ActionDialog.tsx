@@ -1,10 +1,12 @@
 import { useState, type ReactNode } from "react";
-import { path, useApi, type DerivationInput, type Topic } from "../api";
+import { path, useApi, WasmillError, type DerivationInput, type Topic } from "../api";
 import { Checkbox, CodeBlock, ConfirmDialog, Field, FormDialog, Notice } from "../ui";
-import type { Action } from "./action";
+import { urlOf, type Action } from "./action";
 import { commandOf } from "./command";
 import { nameError, type Pipeline, type Stage } from "./model";
+import type { Outcome } from "./preview";
 import { rollbackObstacle, RollbackTarget, useRollbackTarget } from "./RollbackTarget";
+import { losesAll, SampleLosses } from "./SampleLosses";
 import { Warnings } from "./Warnings";
 
 const texts = {
@@ -97,12 +99,13 @@ interface Props {
   obstacle?: ReactNode;
   /** The findings of the preview. They do not prevent the action. */
   warnings: string[];
+  outcomes: Outcome[];
   onOutputChange: (output: string) => void;
   onSubmit: (action: Action) => Promise<unknown>;
   onClose: () => void;
 }
 
-export function ActionDialog({ intent, obstacle, warnings, onOutputChange, onSubmit, onClose }: Props) {
+export function ActionDialog({ intent, obstacle, warnings, outcomes, onOutputChange, onSubmit, onClose }: Props) {
   const { kind, topic, pipeline } = intent;
   const [settings, setSettings] = useState(() => defaults(intent));
   const set = (change: Partial<typeof settings>) => {
@@ -110,8 +113,15 @@ export function ActionDialog({ intent, obstacle, warnings, onOutputChange, onSub
     if (change.output !== undefined) onOutputChange(change.output);
   };
   const named = kind === "view" || kind === "derive";
+  const place = kind === "view" ? "view" : "derivation";
+  const namesake = useApi<object | null>(urlOf(place, settings.name), {
+    optional: true,
+    enabled: named && !pipeline && !nameError(settings.name),
+    refresh: false,
+  });
+  const taken = !pipeline && namesake.isFetchedAfterMount && namesake.data;
   const errors = {
-    name: named ? nameError(settings.name) : undefined,
+    name: !named ? undefined : taken ? `A ${place} with this name exists. Choose another.` : nameError(settings.name),
     output: kind === "derive" ? nameError(settings.output) : undefined,
     percent:
       kind === "canary" && !/^([1-9]\d?|100)$/.test(settings.percent)
@@ -123,8 +133,21 @@ export function ActionDialog({ intent, obstacle, warnings, onOutputChange, onSub
     optional: true,
     enabled: kind === "derive" && !errors.output,
   });
-  const action = actionOf(intent, { ...settings, outputExists: output.data !== null });
+  /** Undefined until the broker has refused the action because of records in state. */
+  const [allowMixed, setAllowMixed] = useState<boolean>();
+  const [lossAccepted, setLossAccepted] = useState(false);
+  const action = { ...actionOf(intent, { ...settings, outputExists: output.data !== null }), allowMixed };
   const deploys = "stages" in action;
+  // A record that the write pipeline discards is never stored, whereas a view or derivation can read it again.
+  const risksLoss = (kind === "activate" || kind === "canary") && !obstacle && losesAll(outcomes);
+  async function submit() {
+    try {
+      await onSubmit(action);
+    } catch (error) {
+      if (error instanceof WasmillError && error.code === "DEPLOYMENT_BLOCKED") setAllowMixed(false);
+      throw error;
+    }
+  }
   const rollsBack = kind === "rollback";
   const target = useRollbackTarget(topic.name, rollsBack);
   const text = (name: keyof typeof errors, label: string, hint?: string) => (
@@ -163,6 +186,21 @@ export function ActionDialog({ intent, obstacle, warnings, onOutputChange, onSub
       )}
       {deploys && !named && pipeline?.candidate && <Notice tone="warning">This replaces the current candidate.</Notice>}
       {deploys && (obstacle || <Warnings title="The preview has warnings" warnings={warnings} />)}
+      {deploys && !obstacle && <SampleLosses outcomes={outcomes} />}
+      {risksLoss && (
+        <Checkbox
+          label="Deploy although no sample passes"
+          checked={lossAccepted}
+          onChange={(e) => setLossAccepted(e.target.checked)}
+        />
+      )}
+      {allowMixed !== undefined && (
+        <Checkbox
+          label="Allow mixed flows: records in state pass some old and some new stages, and can miss a mask"
+          checked={allowMixed}
+          onChange={(e) => setAllowMixed(e.target.checked)}
+        />
+      )}
       {!invalid && (
         <div className="field">
           <h3>Equivalent command</h3>
@@ -172,20 +210,22 @@ export function ActionDialog({ intent, obstacle, warnings, onOutputChange, onSub
     </>
   );
   const blocked = deploys ? obstacle : rollsBack && rollbackObstacle(target, action.version);
-  const disabled = invalid || Boolean(blocked) || output.isLoading || target.isLoading;
+  const disabled = invalid || Boolean(blocked) || (risksLoss && !lossAccepted) || output.isLoading || target.isLoading;
   const form = {
     title: `${label}: ${pipeline?.name ?? topic.name}`,
     action: label,
     wide: deploys || rollsBack,
     disabled,
     onClose,
-    onSubmit: () => onSubmit(action),
+    onSubmit: submit,
   };
   return kind === "delete" ? (
     <ConfirmDialog name={topic.name} {...form}>
       {content}
     </ConfirmDialog>
   ) : (
-    <FormDialog {...form}>{content}</FormDialog>
+    <FormDialog {...form} danger={risksLoss || allowMixed}>
+      {content}
+    </FormDialog>
   );
 }

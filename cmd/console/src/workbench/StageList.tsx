@@ -2,7 +2,7 @@ import { Blocks, Braces, Package } from "lucide-react";
 import { useState } from "react";
 import { useApi, type Plugin } from "../api";
 import { Button, Command, Dialog, Empty, formatBytes, Loaded } from "../ui";
-import { duplicate, maxStages, newStage, type Place, type Policy, type Stage } from "./model";
+import { duplicate, maxStages, newStage, unusedModuleName, type Place, type Policy, type Stage } from "./model";
 import { starterScript } from "./script";
 import { StageCard } from "./StageCard";
 import type { PreviewState } from "./usePreview";
@@ -24,9 +24,7 @@ export function StageList({ topic, place, proposed, stages, state, onChange }: P
     setChoosing(undefined);
   }
   function addScript() {
-    const base = `${topic.slice(0, 200)}-script`;
-    let name = base;
-    for (let n = 2; stages.some((s) => s.module === name); n++) name = `${base}-${n}`;
+    const name = unusedModuleName(`${topic.slice(0, 200)}-script`, stages);
     add(newStage(name, { kind: "script", script: starterScript }));
   }
   const preview = state.error ? undefined : state.preview;

@@ -21,7 +21,7 @@ import {
 import { PreviewPane } from "./PreviewPane";
 import { Rollout } from "./Rollout";
 import { StageList } from "./StageList";
-import { useDraft } from "./useDraft";
+import { useDrafts, useDraftStore, type Draft } from "./useDraft";
 import { usePreview } from "./usePreview";
 import { useSamples } from "./useSamples";
 import { Warnings } from "./Warnings";
@@ -57,7 +57,8 @@ const noStages: Stage[] = [];
 /** Edits the topic's write pipeline or, if the address has a name, that view or derivation. */
 export function Workbench({ topic }: { topic: Topic }) {
   const [as] = useSearchParam("as");
-  const [name] = useSearchParam("name");
+  const [name, setName] = useSearchParam("name");
+  const [saved, setSaved] = useState<Saved>();
   const place: Place = as === "view" || as === "derivation" ? as : "write";
   const named = place !== "write" && name !== "";
   const url = named ? urlOf(place, name) : urlOf("write", topic.name);
@@ -82,9 +83,28 @@ export function Workbench({ topic }: { topic: Topic }) {
           Cannot read the {named ? place : "write pipeline"}: {errorMessage(query.error)}
         </Notice>
       )}
-      <Bench key={url} url={url} topic={topic} place={place} pipeline={query.data} />
+      <Bench
+        key={url}
+        url={url}
+        topic={topic}
+        place={place}
+        pipeline={query.data}
+        saved={saved?.url === url ? saved : undefined}
+        onSaved={(result) => {
+          setSaved(result);
+          if (result.created?.name) setName(result.created.name); // the next save is an update
+        }}
+      />
     </>
   );
+}
+
+/** The result of the last action. */
+interface Saved {
+  url: string;
+  warnings: string[];
+  /** The view or derivation that the action has created. */
+  created?: Pipeline;
 }
 
 interface BenchProps {
@@ -94,21 +114,25 @@ interface BenchProps {
   url: string;
   /** The source of the stages: null if it does not exist, and undefined if it cannot be read. */
   pipeline: Pipeline | null | undefined;
+  saved?: Saved;
+  onSaved: (saved: Saved) => void;
 }
 
-function Bench({ topic, place, url, pipeline }: BenchProps) {
+function Bench({ topic, place, url, pipeline, saved, onSaved }: BenchProps) {
   const [, setPlace] = useSearchParam("as", "write");
   const [newOutput, setNewOutput] = useSearchParam("output", `${topic.name}-derived`);
   const [newInputs, setNewInputs] = useNewInputs(topic.name);
-  const [draft, setDraft] = useDraft(url);
+  const draftStore = useDraftStore();
+  const [drafts, updateDrafts] = useDrafts(url);
+  const draft = drafts[place];
+  const setDraft = (changed?: Draft) => updateDrafts(() => ({ [place]: changed }));
   /** False if the stages are to be saved as a new view or derivation. */
   const replaces = place === "write" || pipeline?.name !== undefined;
   const [discards, setDiscards] = useState(0);
   const [retries, setRetries] = useState(0);
   const [intent, setIntent] = useState<Intent>();
   const [copying, setCopying] = useState<Intent>();
-  const [created, setCreated] = useState<Pipeline | null>(null);
-  const [savedWarnings, setSavedWarnings] = useState<string[]>([]);
+  const created = saved?.created;
   const newDerivation = place === "derivation" && !replaces;
   const output = place === "derivation" ? (pipeline?.output ?? newOutput) : undefined;
   const inputs = newDerivation ? newInputs : pipeline?.inputs;
@@ -139,23 +163,35 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
     pipeline: (replaces && pipeline) || null,
   });
   function discard() {
-    setDraft(null);
+    setDraft(undefined);
     setDiscards(discards + 1);
+  }
+  /** The draft moves along, unless the other place has one. */
+  function runAs(other: Place) {
+    if (!drafts[other]) updateDrafts(() => ({ [place]: undefined, [other]: draft }));
+    else setDiscards(discards + 1);
+    setPlace(other);
   }
   async function submit(action: Action) {
     const result = await perform(action);
-    setSavedWarnings(result?.warnings ?? []);
-    if (!replaces) return setCreated(result);
+    const warnings = result?.warnings ?? [];
+    const sent = "stages" in action ? action.stages : [];
+    const stored = (action.kind === "try" ? result?.candidate : result)?.stages ?? [];
+    const continued = (edited: Stage[]) => ({
+      stages: withAssignedIDs(edited, sent, stored),
+      version: result?.version ?? 0,
+    });
+    if (!replaces && result?.name) {
+      const own = urlOf(place, result.name);
+      draftStore.save(own, { [place]: continued(sent) });
+      setDraft(undefined);
+      return onSaved({ url: own, warnings, created: result });
+    }
+    onSaved({ url, warnings });
     const queryKey = ["workbench", url];
     await queryClient.cancelQueries({ queryKey });
     queryClient.setQueryData(queryKey, result && { ...result, warnings: [] });
-    const sent = "stages" in action ? action.stages : [];
-    const stored = (action.kind === "try" ? result?.candidate : result)?.stages ?? [];
-    setDraft((old) =>
-      old?.version === action.version
-        ? { stages: withAssignedIDs(old.stages, sent, stored), version: result?.version ?? 0 }
-        : old,
-    );
+    updateDrafts(({ [place]: old }) => (old?.version === action.version ? { [place]: continued(old.stages) } : {}));
     toast(results[action.kind]);
   }
 
@@ -185,7 +221,7 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
         ) : (
           <div className="wb-places" role="group" aria-label="Run as">
             {Object.entries(places).map(([name, { label }]) => (
-              <Button key={name} aria-pressed={name === place} onClick={() => setPlace(name)}>
+              <Button key={name} aria-pressed={name === place} onClick={() => runAs(name as Place)}>
                 {label}
               </Button>
             ))}
@@ -230,7 +266,7 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
       )}
       <Warnings
         title="Saved with warnings"
-        warnings={savedWarnings.filter((text) => place !== "write" || !pipeline?.warnings?.includes(text))}
+        warnings={(saved?.warnings ?? []).filter((text) => place !== "write" || !pipeline?.warnings?.includes(text))}
       />
       <div className="wb-columns">
         <div className="wb-stages">
@@ -278,6 +314,7 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
           intent={intent}
           obstacle={obstacle}
           warnings={warnings}
+          outcomes={state.error ? [] : (state.preview?.outcomes ?? [])}
           onOutputChange={setNewOutput}
           onSubmit={submit}
           onClose={() => setIntent(undefined)}

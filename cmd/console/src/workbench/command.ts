@@ -21,7 +21,7 @@ export function commandOf(action: Action): string {
 
 function actionSteps(action: Action, stages: string[][]): string[] {
   const { topic } = action;
-  const condition = ["--if-version", String(action.version)];
+  const condition = ["--if-version", String(action.version), ...(action.allowMixed ? ["--allow-mixed"] : [])];
   switch (action.kind) {
     case "activate": {
       const allWrites = action.allWrites === undefined ? [] : [`--all-writes=${action.allWrites}`];

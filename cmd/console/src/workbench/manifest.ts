@@ -2,7 +2,7 @@
 import { stringify, type ScalarTag } from "yaml";
 import type { DerivationInput } from "../api";
 import { compact, elements, members } from "./jsontext";
-import { scriptText, type Stage } from "./model";
+import { scriptText, unusedModuleName, type Stage } from "./model";
 
 /** The write pipeline, view or derivation that has the stages. */
 export type Owner =
@@ -63,6 +63,14 @@ function stageOf({ module, source, config, options }: Stage): unknown {
   return config.trim() === "" ? fields : fields.set("config", valueOf(compact(config)));
 }
 
+/** Renames the modules in the file that share a name with a stored one: `wasmill apply` would replace that in every stage. */
+function withDistinctModules(stages: readonly Stage[]): Stage[] {
+  const stored = new Set(stages.filter((s) => s.source.kind === "module").map((s) => s.module));
+  return stages.map((s) =>
+    s.source.kind !== "module" && stored.has(s.module) ? { ...s, module: unusedModuleName(s.module, stages) } : s,
+  );
+}
+
 function modulesOf(stages: readonly Stage[]): object[] {
   const modules = new Map<string, object>();
   for (const { module: name, source } of stages) {
@@ -75,9 +83,10 @@ function modulesOf(stages: readonly Stage[]): object[] {
 /** The stages must be valid. newTopic is an output topic that does not exist yet. */
 export function manifestOf(
   { kind, ...owner }: Owner,
-  stages: readonly Stage[],
+  draft: readonly Stage[],
   newTopic?: { name: string; partitions: number },
 ): string {
+  const stages = withDistinctModules(draft);
   const modules = modulesOf(stages);
   if ("inputs" in owner) owner.inputs = owner.inputs?.map(({ topic, key }) => ({ topic, key: key && escape(key) }));
   const manifest = {

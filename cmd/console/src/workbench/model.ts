@@ -177,6 +177,13 @@ export function checkStages(stages: readonly Stage[]): StageError | undefined {
   return undefined;
 }
 
+/** The first of base, base-2, base-3 and so on that no stage has as its module. */
+export function unusedModuleName(base: string, stages: readonly Stage[]): string {
+  let name = base;
+  for (let n = 2; stages.some((s) => s.module === name); n++) name = `${base}-${n}`;
+  return name;
+}
+
 export function newStage(module: string, source: Source, config = ""): Stage {
   return { id: crypto.getRandomValues(new Uint32Array(2)).join("-"), module, source, config, options: {} };
 }

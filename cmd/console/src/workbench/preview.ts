@@ -10,7 +10,7 @@ import {
 } from "../api";
 import { withDecodedValues } from "./decode";
 import { checkStages, scriptText, withConfig, type Place, type Stage, type StageError } from "./model";
-import { contentsOf, timeOf, type Contents, type Sample } from "./samples";
+import { contentsOf, inTimeOrder, timeOf, type Contents, type Sample } from "./samples";
 
 export const verdicts = ["kept", "changed", "routed", "held", "dropped", "rejected", "failed"] as const;
 export type Verdict = (typeof verdicts)[number];
@@ -108,44 +108,40 @@ export async function runPreview(input: PreviewInput, signal: AbortSignal): Prom
   const remaining = () => outcomes.reduce((sum, o) => sum + o.own.length, 0);
   const reports: StageReport[] = [];
   for (const [index, stage] of input.stages.entries()) {
-    const report: StageReport = {
-      module: stage.module,
-      input: remaining(),
-      output: 0,
-      fuel: 0,
-      logs: [],
-      logsOmitted: 0,
-      warnings: [],
-    };
-    if (report.input > maxRecords) {
+    if (remaining() > maxRecords) {
       throw new PreviewError(
         index,
-        `This stage would get ${report.input} records; a preview allows ${maxRecords}. Use fewer samples.`,
+        `This stage would get ${remaining()} records; a preview allows ${maxRecords}. Use fewer samples.`,
         false,
       );
     }
-    for (const [partition, batch] of takeBatches(outcomes, input.inputs !== undefined)) {
-      signal.throwIfAborted();
-      const result = await dryRun(input, stage, partition, batch).catch((error: unknown) => {
-        const refused = error instanceof WasmillError && /^INVALID_(MODULE|PIPELINE)$/.test(error.code);
-        throw new PreviewError(index, withoutContext(errorMessage(error)), refused);
+    signal.throwIfAborted();
+    const batch = takeBatch(outcomes, input.inputs !== undefined);
+    const result = await dryRun(input, stage, batch).catch((error: unknown) => {
+      const refused = error instanceof WasmillError && /^INVALID_(MODULE|PIPELINE)$/.test(error.code);
+      throw new PreviewError(index, withoutContext(errorMessage(error)), refused);
+    });
+    let fuel = 0;
+    for (const [i, { outcome }] of batch.entries()) {
+      const verdict = result.verdicts[i];
+      if (!verdict) throw new PreviewError(index, "The broker returned too few verdicts.", false);
+      fuel += Number(verdict.fuel ?? 0);
+      apply(outcome, verdict, {
+        topic: input.output ?? input.topic,
+        index,
+        stage,
+        missing: result.missing_topics ?? [],
       });
-      for (const [i, { outcome }] of batch.entries()) {
-        const verdict = result.verdicts[i];
-        if (!verdict) throw new PreviewError(index, "The broker returned too few verdicts.", false);
-        report.fuel += Number(verdict.fuel ?? 0);
-        apply(outcome, verdict, {
-          topic: input.output ?? input.topic,
-          index,
-          stage,
-          missing: result.missing_topics ?? [],
-        });
-      }
-      report.warnings = [...new Set([...report.warnings, ...(result.warnings ?? [])])];
-      report.logs.push(...(result.logs ?? []));
-      report.logsOmitted += Number(result.logs_omitted ?? 0);
     }
-    reports.push({ ...report, output: remaining() });
+    reports.push({
+      module: stage.module,
+      input: batch.length,
+      output: remaining(),
+      fuel,
+      logs: result.logs ?? [],
+      logsOmitted: Number(result.logs_omitted ?? 0),
+      warnings: result.warnings ?? [],
+    });
   }
   return { outcomes: await withDecodedValues(outcomes), stages: reports };
 }
@@ -161,25 +157,18 @@ function withoutContext(message: string): string {
 type Batch = { outcome: Outcome; record: Contents }[];
 
 /**
- * Takes the records out of the outcomes, by partition. Without records, one empty batch still checks the stage. The
- * records of several inputs share their state, so they are `merged` into one batch. It is sorted again for each stage,
- * because the previous stage can have set the timestamps.
+ * Takes the records out of the outcomes, in time order. It is established again for each stage, because the previous
+ * stage can have set the timestamps. The broker decides which partitions share their state.
  */
-function takeBatches(outcomes: Outcome[], merged: boolean): Map<number, Batch> {
-  const batches = new Map<number, Batch>();
-  for (const outcome of outcomes) {
-    const partition = merged ? 0 : outcome.sample.partition;
-    const taken = outcome.own.splice(0).map((record) => ({ outcome, record }));
-    if (taken.length > 0) batches.set(partition, [...(batches.get(partition) ?? []), ...taken]);
-  }
-  if (merged) batches.get(0)?.sort((a, b) => timeOf(a.record) - timeOf(b.record));
-  return batches.size > 0 ? batches : batches.set(0, []);
+function takeBatch(outcomes: Outcome[], severalInputs: boolean): Batch {
+  const batch = outcomes.flatMap((outcome) => outcome.own.splice(0).map((record) => ({ outcome, record })));
+  if (severalInputs) return batch.sort((a, b) => timeOf(a.record) - timeOf(b.record));
+  return inTimeOrder(batch, ({ outcome, record }) => [outcome.sample.partition, timeOf(record)]);
 }
 
 function dryRun(
   { topic, place, inputs, output, stages }: PreviewInput,
   stage: Stage,
-  partition: number,
   batch: Batch,
 ): Promise<DryRunResult> {
   const { source } = stage;
@@ -194,7 +183,6 @@ function dryRun(
   const records = batch.map(({ outcome, record }) => ({ ...record, partition: outcome.sample.partition }));
   const sources = {
     topic,
-    partition,
     inputs,
     record_topics: inputs && batch.map(({ outcome }) => outcome.sample.topic),
   };

@@ -56,7 +56,7 @@ export async function loadSamples(topic: string, count: number): Promise<Samples
     partition: r.partition,
     record: contentsOf(r),
   });
-  return { samples: usable.map(sample), omissions };
+  return { samples: inTimeOrder(usable, (r) => [r.partition, timeOf(r)]).map(sample), omissions };
 }
 
 /** Offsets have gaps after filtering, compaction and transactions, so the range grows until it has records. */
@@ -77,6 +77,18 @@ async function newest(topic: string, p: PartitionState, count: number): Promise<
 /** The timestamp of a record in Unix milliseconds. */
 export function timeOf({ timestamp }: Contents): number {
   return typeof timestamp === "string" ? Date.parse(timestamp) : Number(timestamp);
+}
+
+/** Merges the records of partitions by time. Those of one partition keep their order. */
+export function inTimeOrder<T>(records: T[], placeOf: (record: T) => [partition: number, time: number]): T[] {
+  const latest = new Map<number, number>();
+  const timed = records.map((record) => {
+    const [partition, time] = placeOf(record);
+    const reached = Math.max(time, latest.get(partition) ?? time);
+    latest.set(partition, reached);
+    return { record, reached };
+  });
+  return timed.sort((a, b) => a.reached - b.reached).map(({ record }) => record);
 }
 
 /** Merges the samples of several topics in time order. `each` has those of each topic. */

@@ -1,6 +1,6 @@
-import { useEffect, useState } from "react";
+import { useRef, useState } from "react";
 import { useIdentity } from "../api";
-import type { Stage } from "./model";
+import type { Place, Stage } from "./model";
 
 /** Edited stages, and the version of the pipeline that the edit started from: 0 if there was none. */
 export interface Draft {
@@ -8,28 +8,36 @@ export interface Draft {
   version: number;
 }
 
-export function useDraftKey(url: string): string {
-  return `wasmill.draft ${url} ${useIdentity().data?.principal ?? ""}`;
+/** Each place has its own draft, so that the stages of a view or derivation are not taken for the write pipeline's. */
+export type Drafts = Partial<Record<Place, Draft>>;
+
+/** The user's drafts by the address of their pipeline. They survive navigation and reloads, and end with the tab. */
+export function useDraftStore() {
+  const principal = useIdentity().data?.principal ?? "";
+  const keyOf = (url: string) => `wasmill.drafts ${url} ${principal}`;
+  return {
+    load: (url: string) => JSON.parse(sessionStorage.getItem(keyOf(url)) ?? "{}") as Drafts,
+    save(url: string, drafts: Drafts): void {
+      sessionStorage.removeItem(keyOf(url));
+      try {
+        sessionStorage.setItem(keyOf(url), JSON.stringify(drafts));
+      } catch {
+        // Drafts that exceed the storage quota last until the page is left.
+      }
+    },
+  };
 }
 
-export function loadDraft(key: string): Draft | null {
-  return JSON.parse(sessionStorage.getItem(key) ?? "null") as Draft | null;
-}
-
-export function saveDraft(key: string, draft: Draft | null): void {
-  sessionStorage.removeItem(key);
-  try {
-    if (draft) sessionStorage.setItem(key, JSON.stringify(draft));
-  } catch {
-    // A draft that exceeds the storage quota lasts until the page is left.
+/** The drafts for the pipeline at an address, and a function that replaces some of them. */
+export function useDrafts(url: string) {
+  const store = useDraftStore();
+  const [drafts, setDrafts] = useState(() => store.load(url));
+  const latest = useRef(drafts);
+  // An effect would not store a change that is made while the page is left.
+  function update(change: (old: Drafts) => Drafts) {
+    latest.current = { ...latest.current, ...change(latest.current) };
+    store.save(url, latest.current);
+    setDrafts(latest.current);
   }
-}
-
-/** The draft for the pipeline at an address, or null. It survives navigation and reloads, and ends with the tab. */
-export function useDraft(url: string) {
-  const key = useDraftKey(url);
-  const state = useState(() => loadDraft(key));
-  const [draft] = state;
-  useEffect(() => saveDraft(key, draft), [key, draft]);
-  return state;
+  return [drafts, update] as const;
 }
