@@ -183,7 +183,8 @@ function Bench({ topic, place, url, pipeline, saved, onSaved }: BenchProps) {
     });
     if (!replaces && result?.name) {
       const own = urlOf(place, result.name);
-      draftStore.save(own, { [place]: continued(sent) });
+      const editsScript = sent.some((s) => s.source.kind === "script"); // its editor stays open only in a draft
+      draftStore.save(own, editsScript ? { [place]: continued(sent) } : {});
       setDraft(undefined);
       return onSaved({ url: own, warnings, created: result });
     }
