@@ -24,7 +24,7 @@ var serverPackages = strings.Fields(`
 	raftstore/snapshot raftstore/stable raftstore/transport raftstore/vfs raftstore/vfs/vfstest
 
 	wasm/abi wasm/compile wasm/engine wasm/javascript wasm/meter wasm/module wasm/module/signature wasm/pipeline
-	wasm/redpanda wasm/state wasm/store wasm/validate wasm/wasmtest
+	wasm/redpanda wasm/state wasm/timezone wasm/store wasm/validate wasm/wasmtest
 
 	plugins sdk sdk/conformance benchmarks/load benchmarks/measure benchmarks/rawlimit
 	tests/crash tests/harness tests/launch tests/olddata`)
