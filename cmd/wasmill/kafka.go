@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"time"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/config"
@@ -98,6 +99,14 @@ func (k *kafkaListeners) start(b *broker.Broker, o kafkaapi.Options, sec *securi
 	k.server = kafkaapi.New(b, o)
 	for _, p := range k.ports {
 		go func() { served <- k.server.ServeListener(p.ln, sec.kafka(p.KafkaListener)) }()
+	}
+}
+
+func (k *kafkaListeners) stopFollowerFetching(ctx context.Context, timeout time.Duration) {
+	if k.server != nil {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		k.server.StopFollowerFetching(ctx)
 	}
 }
 

@@ -225,6 +225,7 @@ func (l launch) shutdown(server *httpapi.Server, b *broker.Broker, tel *telemetr
 	l.logger.Info("shutting down", "timeout", l.cfg.ShutdownTimeout)
 	ctx, cancel := context.WithTimeout(context.Background(), l.cfg.ShutdownTimeout)
 	defer cancel()
+	l.kafka.stopFollowerFetching(ctx, l.cfg.ShutdownTimeout/3)
 	interrupt := time.AfterFunc(moduleWait, b.InterruptModules)
 	defer interrupt.Stop()
 	kafka := make(chan error, 1)

@@ -132,3 +132,7 @@ func (p *Partitions) Locate(ctx context.Context, q OffsetQuery) (Located, error)
 	}
 	return at, err
 }
+
+// StopFollowerFetching makes the followers on this broker refer their consumers to the leaders. It returns when no leader
+// sends further consumers, or ctx ends.
+func (p *Partitions) StopFollowerFetching(ctx context.Context) { p.b.reader.Racks.Withdraw(ctx) }

@@ -8,10 +8,12 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker"
+	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/admin"
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/groups"
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/records"
@@ -64,7 +66,7 @@ func New(b *broker.Broker, o Options) *Server {
 		Broker: b, Logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
 		Admission: cmp.Or(o.Admission, admission.Default()), AutoCreate: o.AutoCreate, LeaderOnly: o.LeaderOnly,
 		MaxFetchBytes: cmp.Or(o.MaxFetchBytes, 16<<20), DefaultPartitions: cmp.Or(o.DefaultPartitions, 1),
-		RebalanceDelay: o.RebalanceDelay,
+		RebalanceDelay: o.RebalanceDelay, FollowerReaders: new(atomic.Int64),
 	}
 	apis := slices.Concat(records.APIs(env), admin.APIs(env), security.APIs(env), groups.APIs(env), share.APIs(env), txns.APIs(env))
 	return &Server{wire.NewServer(wire.Options{
@@ -78,6 +80,17 @@ func (s *Server) Serve(ln net.Listener) error { return s.wire.Serve(ln, *s.unnam
 
 // ServeListener is Serve for any listener. All listeners share the limits of the server.
 func (s *Server) ServeListener(ln net.Listener, l Listener) error { return s.wire.Serve(ln, l) }
+
+// StopFollowerFetching sends the consumers that read from this broker's followers back to the leaders, and returns when
+// they have left or ctx ends. It should precede Shutdown, because some clients keep waiting for a stopped follower.
+func (s *Server) StopFollowerFetching(ctx context.Context) {
+	broker.NewPartitions(s.wire.Broker).StopFollowerFetching(ctx)
+	for polls := backoff.New(10*time.Millisecond, 100*time.Millisecond); s.wire.FollowerReaders.Load() > 0; {
+		if !polls.Wait(ctx.Done()) {
+			return
+		}
+	}
+}
 
 // Shutdown stops accepting connections and reading requests, and answers the requests that have begun. When ctx ends
 // first, it cancels them and returns an error.

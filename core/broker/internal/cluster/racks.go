@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 )
@@ -21,6 +22,8 @@ const (
 	maxLagToChoose = time.Second
 	// probeEvery is how often a broker is asked for its standing while consumers depend on it.
 	probeEvery = time.Second
+	// maxProbeAge is how long a standing is used while a request for the next one is under way.
+	maxProbeAge = probeEvery + statusTimeout
 )
 
 // standing is what a broker reports to another about follower fetching.
@@ -29,8 +32,21 @@ type standing struct {
 	Lagging []catalog.ReplicaID `json:"lagging,omitempty"` // replicas of the asking broker that it leads and are not in sync
 }
 
-func (svc *Service) standingFor(asker raft.ServerID) *standing {
-	s := &standing{Ready: svc.readiness() == nil}
+// offer is what this broker has told leaders about its readiness to serve their consumers.
+type offer struct {
+	withdrawn atomic.Bool
+	renewedAt atomic.Pointer[time.Time]
+}
+
+// renew reports whether the offer stands. It stores the time first, so that a concurrent Withdraw sees it.
+func (o *offer) renew() bool {
+	o.renewedAt.Store(new(time.Now()))
+	return !o.withdrawn.Load()
+}
+
+func (l *Locator) standingFor(asker raft.ServerID) *standing {
+	svc := l.Cluster
+	s := &standing{Ready: svc.readiness() == nil && l.offer.renew()}
 	lags := func(f partition.Follower) bool { return f.ID == asker && svc.lagOf(f) != "" }
 	for t := range svc.Catalog.States {
 		for number, p := range t.Replicas {
@@ -73,7 +89,7 @@ func (r *Racks) probe(id raft.ServerID) *probe {
 	p := entry.(*prober)
 	last := p.latest.Load()
 	switch {
-	case last == nil || time.Since(last.ended) > probeEvery+statusTimeout:
+	case last == nil || time.Since(last.ended) > maxProbeAge:
 		p.asking.Lock()
 	case time.Since(last.ended) < probeEvery || !p.asking.TryLock():
 		return last
@@ -154,7 +170,8 @@ func anyOf(brokers []raft.ServerID) raft.ServerID {
 // Follows implements fetch.Racks. It asks the leader, because a follower that lags still receives heartbeats.
 func (r *Racks) Follows(at *catalog.Place, id catalog.ReplicaID) raft.ServerID {
 	svc, leader := r.Locator.Cluster, at.Replica.Leader()
-	if leader == "" || leader == svc.ID || svc.Fresh.Lease.Check() != nil || r.staying(at, svc.ID) == nil {
+	if leader == "" || leader == svc.ID || svc.Fresh.Lease.Check() != nil || r.staying(at, svc.ID) == nil ||
+		r.Locator.offer.withdrawn.Load() {
 		return ""
 	}
 	if p := r.probe(leader); !p.answered || p.lagging[id] {
@@ -189,4 +206,13 @@ func (r *Racks) Elsewhere(ctx context.Context, at *catalog.Place) (broker raft.S
 		}
 	}
 	return anyOf(others), false
+}
+
+// Withdraw implements fetch.Racks.
+func (r *Racks) Withdraw(ctx context.Context) {
+	o := &r.Locator.offer
+	o.withdrawn.Store(true)
+	if at := o.renewedAt.Load(); at != nil {
+		request.Rest(ctx, maxProbeAge-time.Since(*at))
+	}
 }

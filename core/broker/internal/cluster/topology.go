@@ -76,6 +76,7 @@ type Locator struct {
 	Own     Endpoints
 
 	addresses sync.Map // by raft.ServerID, the Endpoints that each broker last reported
+	offer     offer
 }
 
 // leadership is what the leader of a partition reports.
@@ -114,7 +115,7 @@ func (l *Locator) Answer(ctx context.Context, from raft.ServerID, question []byt
 	if q.Of == "" {
 		r := l.report(q)
 		if q.Standing {
-			r.Standing = l.Cluster.standingFor(from)
+			r.Standing = l.standingFor(from)
 		}
 		return json.Marshal(r)
 	}

@@ -32,6 +32,8 @@ type Racks interface {
 	Follows(at *catalog.Place, id catalog.ReplicaID) raft.ServerID
 	// Elsewhere returns the leader of a partition if it is known, else a broker that may know it, else "".
 	Elsewhere(ctx context.Context, at *catalog.Place) (broker raft.ServerID, leads bool)
+	// Withdraw makes Follows return "" from now on, and waits until no leader's Nearby returns this broker.
+	Withdraw(ctx context.Context)
 }
 
 // RackObserver is an Observer that also counts the record bytes of fetches that name a rack.

@@ -31,7 +31,7 @@ type fetching struct {
 	outs   []*kmsg.FetchResponseTopicPartition // likewise
 	style  gapStyle
 	gaps   gapEnds // for the next request
-	routes routes  // the connection's; nil without a rack
+	routes *routes // the connection's; nil without a rack
 }
 
 func (h *handlers) fetch(ctx context.Context, r *wire.Request, q *kmsg.FetchRequest) (kmsg.Response, error) {

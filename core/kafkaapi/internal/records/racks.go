@@ -2,6 +2,7 @@ package records
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,6 +23,9 @@ const (
 	minStay, maxStay = time.Second, time.Minute
 	// guessDelay paces a consumer that is passed between replicas which know no leader. Clients do not back off then.
 	guessDelay = 250 * time.Millisecond
+	// maxReferrals is how often in a row a follower names another broker before it returns an error. aiokafka ignores a
+	// broker that its metadata lacks, and only an error makes it load the metadata again.
+	maxReferrals = 3
 	// spareRoutes is how many partitions a connection remembers beyond a multiple of those in its request.
 	spareRoutes = 1024
 )
@@ -44,6 +48,7 @@ type route struct {
 	// At a follower:
 	following bool // the last response came from this broker as a follower
 	leader    int32
+	referrals int // consecutive responses that have named another broker
 }
 
 // stays reports whether the leader must serve a fetch itself. It guarantees progress if the consumer cannot reach its
@@ -61,7 +66,20 @@ func (r *route) stays(offset int64, now time.Time) bool {
 }
 
 // routes is the state of a connection whose consumer names its rack. Requests use it one at a time.
-type routes map[routeKey]route
+type routes struct {
+	partitions map[routeKey]route
+	following  bool // the last response had a partition that this broker serves as a follower
+}
+
+// setFollowing keeps the count of the connections that are following.
+func (r *routes) setFollowing(following bool, count *atomic.Int64) {
+	if following && !r.following {
+		count.Add(1)
+	} else if r.following && !following {
+		count.Add(-1)
+	}
+	r.following = following
+}
 
 // eachPartition visits the partitions of the response, with their index in f.req, or -1 if they have failed before.
 func (f *fetching) eachPartition(visit func(key routeKey, out *kmsg.FetchResponseTopicPartition, i int)) {
@@ -83,18 +101,22 @@ func (f *fetching) planRoutes(s *wire.Session) {
 		return
 	}
 	known, now := wire.State[routes](s), time.Now()
-	if *known == nil || len(*known) > spareRoutes+4*len(f.outs) && len(f.outs) > 0 {
-		*known = routes{}
+	if known.partitions == nil {
+		count := f.FollowerReaders // the closure must not retain the request
+		s.OnClose(func() { known.setFollowing(false, count) })
 	}
-	f.req.Rack, f.routes = f.q.Rack, *known
+	if known.partitions == nil || len(known.partitions) > spareRoutes+4*len(f.outs) && len(f.outs) > 0 {
+		known.partitions = map[routeKey]route{}
+	}
+	f.req.Rack, f.routes = f.q.Rack, known
 	f.eachPartition(func(key routeKey, _ *kmsg.FetchResponseTopicPartition, i int) {
-		switch r, known := f.routes[key]; {
+		switch r, known := f.routes.partitions[key]; {
 		case i < 0:
 		case f.LeaderOnly:
 			f.req.Partitions[i].Stay = true
 		case known:
 			f.req.Partitions[i].Stay = r.stays(f.req.Partitions[i].Offset, now)
-			f.routes[key] = r
+			f.routes.partitions[key] = r
 		}
 	})
 }
@@ -104,33 +126,42 @@ func (f *fetching) applyRoutes(ctx context.Context, fetched []broker.Slice) {
 	if f.routes == nil {
 		return
 	}
-	guessed, bytes := false, 0
+	guessed, following, bytes := false, false, 0
 	f.eachPartition(func(key routeKey, out *kmsg.FetchResponseTopicPartition, i int) {
 		var to broker.Route
 		if i >= 0 && fetched != nil {
 			to, bytes = fetched[i].Route, bytes+fetched[i].Size()
 		}
-		r, known := f.routes[key]
-		wasFollowing, refused := r.following, out.ErrorCode == kerr.NotLeaderForPartition.Code
-		r.following = false
+		r, known := f.routes.partitions[key]
+		wasFollowing, referrals, refused := r.following, r.referrals, out.ErrorCode == kerr.NotLeaderForPartition.Code
+		r.following, r.referrals = false, 0
+		refer := func(node int32) {
+			if referrals == maxReferrals {
+				out.ErrorCode = kerr.NotLeaderForPartition.Code
+				return
+			}
+			out.ErrorCode, out.PreferredReadReplica, r.referrals = 0, node, referrals+1
+		}
 		switch {
 		case refused && wasFollowing: // also if this broker is fenced, and can neither authorize nor find the partition
-			out.ErrorCode, out.PreferredReadReplica = 0, r.leader
+			refer(r.leader)
 		case refused && to.Kind == broker.RouteToReplica:
-			out.ErrorCode, out.PreferredReadReplica, guessed = 0, broker.NodeID(string(to.Broker)), true
+			refer(broker.NodeID(string(to.Broker)))
+			guessed = true
 		case out.ErrorCode != 0:
 		case to.Kind == broker.RouteFollowing:
-			r.following, r.leader = true, broker.NodeID(string(to.Broker))
+			r.following, r.leader, following = true, broker.NodeID(string(to.Broker)), true
 		case to.Kind == broker.RouteToFollower:
 			r.redirected, r.offset = true, f.req.Partitions[i].Offset
-			fallthrough
-		case to.Kind == broker.RouteToLeader:
 			out.PreferredReadReplica = broker.NodeID(string(to.Broker))
+		case to.Kind == broker.RouteToLeader:
+			refer(broker.NodeID(string(to.Broker)))
 		}
 		if known || r != (route{}) {
-			f.routes[key] = r
+			f.routes.partitions[key] = r
 		}
 	})
+	f.routes.setFollowing(following, f.FollowerReaders)
 	if guessed && bytes == 0 {
 		wire.Rest(ctx, guessDelay)
 	}

@@ -164,6 +164,7 @@ func TestConsumersReadInTheirRack(t *testing.T) {
 	z.await(z.leader.Dial(), nowhere, "0:k0", to(z.follower), to(z.third))
 
 	aReferralDoesNotWait(z)
+	anIgnoredReferralBecomesAnError(z)
 	aConsumerThatReturnsWithoutProgressStays(z)
 	followersCheckLeaderEpochs(z)
 	onlyTheLeaderSaysOutOfRange(z)
@@ -174,6 +175,14 @@ func aReferralDoesNotWait(z *zoned) {
 	near := fetchNear(z.follower, "orders", 0)
 	near.MaxWaitMillis, near.MinBytes = 300_000, 1<<20
 	z.await(z.third.Dial(), near, to(z.leader))
+}
+
+// A client ignores the referral to a broker that it does not know. The error makes it load the metadata.
+func anIgnoredReferralBecomesAnError(z *zoned) {
+	conn, near := z.third.Dial(), fetchNear(z.follower, "orders", 0)
+	z.await(conn, near, to(z.leader))
+	z.await(conn, near, kerr.NotLeaderForPartition.Message)
+	z.await(conn, near, to(z.leader))
 }
 
 func aConsumerThatReturnsWithoutProgressStays(z *zoned) {

@@ -4,6 +4,7 @@ package wire
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,6 +24,8 @@ type Env struct {
 	MaxFetchBytes     int           // of a fetch response, unless its first batch is larger
 	DefaultPartitions int32         // of a topic that is created without a count
 	RebalanceDelay    time.Duration // of the first rebalance of a classic group
+
+	FollowerReaders *atomic.Int64 // connections whose last fetch was served by a follower
 }
 
 // API is one kind of request. A connection runs its requests one at a time, in order, except those made by Pipeline.
