@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	// maxReceiveBytes is the size after which a consumer gets no further record.
+	// maxReceiveBytes bounds the records of one response. Only its first record may exceed it.
 	maxReceiveBytes = 1 << 20
 	// maxIdle bounds how late waiting consumers notice that this broker no longer coordinates, or that their topic is back.
 	maxIdle = time.Second
 )
 
-// bytes returns the size after which the consumer gets no further record.
+// bytes returns the consumer's limit, which only its first record may exceed.
 func (w Want) bytes() int { return min(cmp.Or(w.MaxBytes, maxReceiveBytes), maxReceiveBytes) }
 
 // receive waits in the queue's line, and serves that when it gets the turn. A wait that is cancelled returns no records.
@@ -190,15 +190,16 @@ func (s *selection) lease(q *queue.Queue, want Want, now int64) Received {
 	got := Received{Topic: q.Topic, TopicID: q.Source.ID, LeaseMS: cmp.Or(want.LeaseMS, q.LeaseMS)}
 	got.Records = make([]Delivery, 0, min(len(s.records)-s.offered, want.MaxRecords))
 	id := cmp.Or(want.Lease, rand.Uint64()|1) // random, so that no receipt of a deleted queue or topic fits its successor
-	for alone := false; !alone && s.offered < len(s.records) && len(got.Records) < want.MaxRecords && got.Bytes < want.bytes(); s.offered++ {
+	for alone := false; !alone && s.offered < len(s.records) && len(got.Records) < want.MaxRecords; s.offered++ {
 		r := &s.records[s.offered]
-		if alone = q.Suspect(r.Place); alone && len(got.Records) > 0 {
+		size := footprint(&r.record)
+		if alone = q.Suspect(r.Place); len(got.Records) > 0 && (alone || got.Bytes+size > want.bytes()) {
 			break
 		}
 		receipt := queue.Receipt{Place: r.Place, Lease: id}
 		if count := q.Lease(receipt, now, now+got.LeaseMS); count > 0 {
 			got.Records = append(got.Records, Delivery{receipt, count, r.record})
-			got.Bytes += footprint(&r.record)
+			got.Bytes += size
 		}
 	}
 	return got

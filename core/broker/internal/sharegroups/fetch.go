@@ -19,7 +19,7 @@ const (
 	askTimeout = 5 * time.Second
 	// maxPeeks bounds the queues on which a fetch waits at once. A fetch with more looks at all of them every peekWait.
 	maxPeeks, peekWait = 32, 250 * time.Millisecond
-	// maxRecords and maxBytes bound a response, apart from its last record.
+	// maxRecords and maxBytes bound a response, unless its only record is larger.
 	maxRecords, maxBytes = 10_000, 1 << 20
 )
 
@@ -74,17 +74,28 @@ func (s *Service) Fetch(ctx context.Context, f *Fetch, allow AllowWrite) {
 		if len(topics) == 1 {
 			want.Wait = max(0, time.Until(until))
 		}
-		for _, t := range topics {
-			if want.MaxRecords > 0 && want.MaxBytes > 0 {
-				t.Err = s.receive(ctx, f, t, want, allow)
-			}
-			want.MaxRecords, want.MaxBytes = want.MaxRecords-len(t.Received.Records), want.MaxBytes-t.Received.Bytes
-			done = done || t.Err != nil || len(t.Received.Records) > 0
-		}
-		if done = done || !time.Now().Before(until) || ctx.Err() != nil; !done {
+		if done = s.receiveAll(ctx, f, topics, want, allow) || !time.Now().Before(until) || ctx.Err() != nil; !done {
 			s.await(ctx, f.Group, topics, time.Until(until))
 		}
 	}
+}
+
+// receiveAll asks the topics in turn until the response is full, and reports whether one has records or an error. Each queue
+// returns its first record whatever its size, but only the first record of the response may exceed the limit.
+func (s *Service) receiveAll(ctx context.Context, f *Fetch, topics []*Topic, want dispatch.Want, allow AllowWrite) bool {
+	var failed, received bool
+	for _, t := range topics {
+		if want.MaxRecords <= 0 || want.MaxBytes <= 0 {
+			break
+		}
+		t.Err = s.receive(ctx, f, t, want, allow)
+		want.MaxRecords, want.MaxBytes = want.MaxRecords-len(t.Received.Records), want.MaxBytes-t.Received.Bytes
+		if received && want.MaxBytes < 0 {
+			s.Undo(ctx, f.Session, t)
+		}
+		failed, received = failed || t.Err != nil, received || len(t.Received.Records) > 0
+	}
+	return failed || received
 }
 
 // locate divides the partitions of a topic into t.led and t.Failed.
