@@ -84,7 +84,7 @@ topic's write pipeline. If the pipeline rejected any record, the exit code is 6 
 	fl.StringVarP(&f.key, "key", "k", "", "default key for records without one")
 	fl.StringVar(&f.keySeparator, "key-separator", "", "separator between the key and the value in each line")
 	fl.StringArrayVarP(&f.headers, "header", "H", nil, "NAME=VALUE header of every record, repeatable")
-	fl.StringVar(&f.delayText, "delay", "", "add a due time this long after each record is read, such as 10m or 2d; only queues with that due header wait for it")
+	fl.StringVar(&f.delayText, "delay", "", "add a due time this long after each record is read, such as 10m or 2d; needs a queue with that due header")
 	fl.StringVar(&f.dueHeader, "due-header", "deliver-at", "header that --delay writes")
 	fl.StringVar(&f.compression, "compression", "none", "none, gzip, snappy, lz4 or zstd")
 	fl.Int32VarP(&f.partition, "partition", "p", -1, "partition to write to; -1: by key, or without a key one batch per partition in turn, from a random one")
@@ -165,12 +165,13 @@ func (a commands) produce(cmd *cobra.Command, topic string, f produceFlags) (err
 	if err != nil {
 		return exit.Usagef(cmd, "%w", err)
 	}
-	if f.delay > 0 {
-		source = delayingSource{source, []byte(f.dueHeader), f.delay}
-	}
 	sum := newSummary(topic)
 	return a.WithClient(func(c *client.Client) error {
 		p := production{c, sum, bar}
+		source, err := f.withDelay(cmd.Context(), c, source, topic)
+		if err != nil {
+			return err
+		}
 		encoder, err := f.subjects.Encoder(cmd.Context(), a.Env)
 		if err != nil {
 			return err

@@ -6,9 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"strconv"
-	"time"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/recordtext"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/schemas"
@@ -168,22 +165,5 @@ func (s encodingSource) next() (recordtext.Input, error) {
 	if err := s.Encode(&in.Record); err != nil {
 		return in, fmt.Errorf("%s: %w", in.Place, err)
 	}
-	return in, nil
-}
-
-// delayingSource adds a due time to each record, for the queues that read the topic.
-type delayingSource struct {
-	source
-	header []byte
-	delay  time.Duration
-}
-
-func (s delayingSource) next() (recordtext.Input, error) {
-	in, err := s.source.next()
-	if err != nil {
-		return in, err
-	}
-	due := time.Now().Add(s.delay).Add(time.Millisecond - 1).UnixMilli() // rounded up
-	in.Headers = append(slices.Clip(in.Headers), record.RecordHeader{Key: s.header, Value: strconv.AppendInt(nil, due, 10)})
 	return in, nil
 }
