@@ -63,6 +63,7 @@ func (w *window) noteFailure(e *entry, f Failure) {
 		f.Detail = ""
 	}
 	w.failures[e.Offset] = &f
+	signal(w.shrunk) // the reader may now evict records
 }
 
 func (w *window) firstFailedLocked() int64 {
@@ -84,9 +85,25 @@ func (w *window) failure(partition int32) error {
 	return fmt.Errorf("partition %d, offset %d: %w", partition, offset, w.failures[offset])
 }
 
-// blocked reports whether the window is full of held records and of those that wait for them.
-func (w *window) blocked() bool {
-	return !w.contains(func(e *entry) bool { return !w.full || !e.lane.held })
+// blocks reports whether a held record has a backlog, or whether unread records before end wait because the window is
+// full of held records and of those behind them.
+func (w *window) blocks(e *entry, end int64) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return e.lane.shared && w.backlogs[e.lane.key] != nil || w.full && w.ledger.open[0].from < end && w.allHeldLocked()
+}
+
+// allHeldLocked reports whether all pending records have failed or wait for one that has.
+func (w *window) allHeldLocked() bool {
+	if len(w.failures) == 0 {
+		return false
+	}
+	for e := range w.pending.entries {
+		if !e.lane.held {
+			return false
+		}
+	}
+	return true
 }
 
 // contains reports whether a pending record meets a condition, which runs under the lock.

@@ -1,10 +1,12 @@
 package sink
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
+	"math/bits"
 	"slices"
 	"sort"
 	"strconv"
@@ -30,7 +32,7 @@ func IDOf(origin string) (uint64, bool) {
 // span is the offsets from from up to, but excluding, to.
 type span struct{ from, to int64 }
 
-// spans are sorted and disjoint. The last one has no end.
+// spans are sorted and disjoint. In a ledger, the last one has no end.
 type spans []span
 
 const endless = math.MaxInt64
@@ -62,6 +64,41 @@ func (s spans) extend(next span) spans {
 		return s
 	}
 	return append(s, next)
+}
+
+// union returns the offsets of several lists, whose spans may be in any order but must not overlap.
+func union(lists ...spans) spans {
+	all := slices.Concat(lists...)
+	slices.SortFunc(all, func(a, b span) int { return cmp.Compare(a.from, b.from) })
+	merged := all[:0]
+	for _, part := range all {
+		merged = merged.extend(part)
+	}
+	return merged
+}
+
+// cut returns the first n offsets and the others.
+func (s spans) cut(n int64) (first, rest spans) {
+	for i, part := range s {
+		if part.to-part.from > n {
+			end := part.from + n
+			if rest = slices.Concat(spans{{end, part.to}}, s[i+1:]); n == 0 {
+				return s[:i], rest
+			}
+			return append(s[:i:i], span{part.from, end}), rest
+		}
+		n -= part.to - part.from
+	}
+	return s, nil
+}
+
+// planBytes returns how many bytes the spans take in a position.
+func (s spans) planBytes() (n int) {
+	size := func(number int64) int { return (bits.Len64(uint64(number)) + 6) / 7 }
+	for i := 1; i < len(s); i++ {
+		n += size(s[i-1].to-s[i-1].from) + size(s[i].from-s[i-1].to)
+	}
+	return n
 }
 
 // ledger is the progress in one partition. It is saved as a whole, so that a record counts once even if it is sent again.

@@ -25,7 +25,8 @@ type Pool struct {
 	total                     *admission.Budget // only counts; the budgets below enforce its limit
 	reserved, shared, failing *admission.Budget
 	replies                   *admission.Budget
-	accounts, busy            atomic.Int64 // open accounts, and those that hold or await memory
+	overdraft                 *admission.Budget // admits one reply; see replyMemory
+	accounts, busy            atomic.Int64      // open accounts, and those that hold or await memory
 
 	mu           sync.Mutex // guards the fields below
 	destinations map[string]*destinationMemory
@@ -41,7 +42,7 @@ type destinationMemory struct {
 func NewPool(memory *admission.Controller) *Pool {
 	bytes := memory.Sinks.Limit()
 	return &Pool{
-		bytes: bytes, total: memory.Sinks, replies: memory.SinkReplies,
+		bytes: bytes, total: memory.Sinks, replies: memory.SinkReplies, overdraft: admission.NewQueue(0),
 		destinations: map[string]*destinationMemory{}, waiting: map[*Account]int{},
 		reserved: admission.NewQueue(bytes / 4), shared: admission.NewQueue(bytes - bytes/4), failing: admission.NewQueue(bytes / 4),
 	}

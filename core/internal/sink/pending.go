@@ -2,7 +2,7 @@ package sink
 
 import "slices"
 
-// pendingSet holds the entries without an outcome, in the order of their offsets. It is not safe for concurrent use.
+// pendingSet holds the entries without an outcome, in the order of their addition. It is not safe for concurrent use.
 type pendingSet struct {
 	slots []pendingSlot
 	count int // of the slots that are not finished
@@ -16,7 +16,6 @@ type pendingSlot struct {
 
 const finishedSlot = -1
 
-// add appends an entry whose offset follows all others.
 func (p *pendingSet) add(e *entry) {
 	if len(p.slots) > 2*p.count {
 		p.slots = slices.DeleteFunc(p.slots, func(s pendingSlot) bool { return s.offset == finishedSlot })
@@ -55,5 +54,5 @@ func (p *pendingSet) offsets() (open spans) {
 			open = open.extend(span{s.offset, s.offset + 1})
 		}
 	}
-	return open
+	return union(open)
 }

@@ -26,10 +26,10 @@ func (s *session) read(ctx context.Context) error {
 		err := s.fill(ctx)
 		if halt, ok := errors.AsType[*Halt](err); ok {
 			reading.Clear()
-			_, err = s.window.awaitRoom(ctx, -1) // the earlier records are delivered first
-			if err == nil {
+			if s.window.awaitDrained(ctx) { // the earlier records are delivered first
 				return halt
 			}
+			continue
 		}
 		if err == nil {
 			reading.Clear()
@@ -54,7 +54,7 @@ func (s *session) fill(ctx context.Context) (err error) {
 	if s.window.empty() && unread[0].from >= s.source.Bounds().HighWatermark {
 		s.noteProgress()
 	}
-	if err := s.source.Await(ctx, unread[0].from); err != nil {
+	if arrived, err := s.awaitRecords(ctx, unread[0].from); !arrived {
 		return err
 	}
 	if c.lease, err = s.acquire(ctx, max(s.nextWeight, entryBytes), max(want, s.nextWeight, s.lastWeight)); err != nil {
@@ -62,7 +62,7 @@ func (s *session) fill(ctx context.Context) (err error) {
 	}
 	s.nextWeight = 0
 	c.preparation = s.beginPreparation(ctx)
-	next, err := s.source.Scan(ctx, Scan{From: unread[0].from, MaxBytes: int(min(want/2, s.bytesFor(c.room))), Wants: unread.contains, Visit: c.visit})
+	next, err := s.source.Scan(ctx, Scan{From: unread[0].from, MaxBytes: int(min(want/2, s.bytesFor(c.room.records))), Wants: unread.contains, Visit: c.visit})
 	c.preparation.Close()
 	c.lease.Release(c.lease.Bytes() - c.weight)
 	s.window.admit(c.entries, c.filtered, next)
@@ -74,6 +74,20 @@ func (s *session) fill(ctx context.Context) (err error) {
 		return nil
 	}
 	return err
+}
+
+// awaitRecords waits for the record at an offset. It returns false without an error if a backlog must be read first.
+func (s *session) awaitRecords(ctx context.Context, offset int64) (arrived bool, _ error) {
+	waiting, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if !s.window.watchBacklogs(cancel) {
+		return false, nil
+	}
+	err := s.source.Await(waiting, offset)
+	if waiting.Err() != nil {
+		return false, context.Cause(ctx)
+	}
+	return err == nil, err
 }
 
 // bytesFor estimates how much of the log a number of records occupy. The next scan would read the rest of a longer read again.
@@ -112,7 +126,7 @@ func (s *session) skipDeleted() bool {
 // collector copies the records of one scan.
 type collector struct {
 	*session
-	room        int
+	room        room
 	lease       *Lease
 	preparation Preparation
 
@@ -123,7 +137,7 @@ type collector struct {
 
 func (c *collector) visit(offset int64, r *record.Record, failure *Refusal) bool {
 	switch {
-	case len(c.entries) == c.room:
+	case len(c.entries) == c.room.records, offset >= c.room.end:
 		return false
 	case failure != nil && c.Spec.DeadLetterTopic == "" && !c.skips(offset):
 		c.err = c.suggestSkip(Haltf("partition %d, offset %d: %s; correct the view or set a dead-letter topic, then resume the sink",

@@ -138,7 +138,7 @@ func (j *job) countFailure(batch []*entry, err error, request tally) error {
 	if blamed {
 		a.blamed++
 		if n := a.blamed + 1; f.MaxAttempts > 0 && n >= max(f.MaxAttempts, j.health.flakiness.minAttempts()) &&
-			(!f.OnlyIfBlocking || j.blocked()) {
+			(!f.OnlyIfBlocking || j.window.blocks(first, j.source.Bounds().HighWatermark)) {
 			a.exhausted = refusalFor(f, fmt.Sprintf("%d attempts failed while other records succeeded", n))
 		}
 	}
@@ -151,11 +151,6 @@ func (j *job) countFailure(batch []*entry, err error, request tally) error {
 			failed.Err, j.skipRemedy(first.Offset))
 	}
 	return failed
-}
-
-// blocked reports whether failing records keep the session from reading further records.
-func (s *session) blocked() bool {
-	return s.window.unread()[0].from < s.source.Bounds().HighWatermark && s.window.blocked()
 }
 
 // park queues the unfinished records of a batch, and releases its other lanes. It splits a batch that may contain a bad record.

@@ -38,7 +38,7 @@ type Request struct {
 	Renewed bool
 	// Stalled reports why Send is still waiting. The request then no longer counts toward the concurrency.
 	Stalled func(error)
-	// Reserve waits for the memory of a reply. Call it at most once.
+	// Reserve waits for further memory for a reply.
 	Reserve func(ctx context.Context, bytes int64) error
 }
 

@@ -3,6 +3,7 @@ package sink
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -92,18 +93,21 @@ type window struct {
 	hasReady, shrunk chan struct{}
 
 	mu       sync.Mutex // guards the fields below
-	ledger   ledger     // its open offsets are the unread ones, which follow all pending ones
+	ledger   ledger     // its open offsets are the unread ones
 	pending  pendingSet
 	weight   int64
 	lanes    map[string]*lane
 	ready    []*lane            // have waiting records and are in no batch
 	failures map[int64]*Failure // by the first offset of the request
+	backlogs map[string]spans   // by key; see backlog.go
 	full     bool               // the reader waits for room
+	wake     func()             // ends the reader's wait for new records
 }
 
 func newWindow(order api.SinkOrder, batchSize int, l ledger) *window {
 	return &window{
 		order: order, ledger: l, lanes: map[string]*lane{}, failures: map[int64]*Failure{},
+		backlogs: map[string]spans{}, wake: func() {},
 		batchSize: batchSize, capacity: min(max(2*batchSize, minWindow), maxWindow), batchBytes: max(batchSize<<10, 1<<20),
 		hasReady: make(chan struct{}, 1), shrunk: make(chan struct{}, 1),
 	}
@@ -133,15 +137,37 @@ func (w *window) await(ctx context.Context, changed chan struct{}, holds func() 
 	return context.Cause(ctx)
 }
 
-// awaitRoom waits until the window is empty, or at most half full with at most maxWeight. It returns how many
-// records fit.
-func (w *window) awaitRoom(ctx context.Context, maxWeight int64) (records int, err error) {
+// room is what the next scan may add to a window.
+type room struct {
+	records int
+	end     int64 // of their offsets
+}
+
+// awaitRoom waits until the window is empty, or at most half full with at most maxWeight, and has offsets to read.
+func (w *window) awaitRoom(ctx context.Context, maxWeight int64) (r room, err error) {
+	crowded := func() bool { return w.pending.count > w.capacity/2 || w.pending.count > 0 && w.weight > maxWeight }
 	err = w.await(ctx, w.shrunk, func() bool {
-		records = w.capacity - w.pending.count
-		w.full = w.pending.count > 0 && (records < w.capacity/2 || w.weight > maxWeight)
+		if crowded() && w.allHeldLocked() {
+			w.evictLocked()
+		}
+		if w.full = crowded(); !w.full {
+			w.resumeLocked()
+			r = room{w.capacity - w.pending.count, w.readLimitLocked()}
+			w.full = w.ledger.open[0].from >= r.end
+		}
 		return !w.full
 	})
-	return records, err
+	return r, err
+}
+
+// awaitDrained waits until the window is empty. It reports whether no backlog precedes the unread records.
+func (w *window) awaitDrained(ctx context.Context) (drained bool) {
+	_ = w.await(ctx, w.shrunk, func() bool { // the caller checks the context
+		w.full = w.pending.count > 0
+		drained = !w.full && !w.resumeLocked()
+		return !w.full
+	})
+	return drained
 }
 
 func (w *window) awaitReady(ctx context.Context) error {
@@ -168,7 +194,7 @@ func (w *window) admit(entries []*entry, filtered, next int64) {
 	defer w.mu.Unlock()
 	w.ledger.open = w.ledger.open.from(next)
 	w.ledger.filtered += filtered
-	for _, e := range entries {
+	for _, e := range w.divertLocked(entries) {
 		e.lane = w.laneLocked(e)
 		e.lane.waiting = append(e.lane.waiting, e)
 		w.pending.add(e)
@@ -310,19 +336,21 @@ func (w *window) release(lanes []*lane) {
 			signal(w.hasReady)
 		} else if l.shared {
 			delete(w.lanes, l.key)
+			if w.backlogs[l.key] != nil {
+				signal(w.shrunk)
+				w.wake()
+			}
 		}
 	}
 }
 
-// snapshot returns the ledger with the pending records open, and the unread ones before logStart skipped.
+// snapshot returns the ledger with the pending records and the backlogs open, and the unread ones before logStart skipped.
 func (w *window) snapshot(logStart int64) ledger {
 	w.mu.Lock()
-	l, open := w.ledger, w.pending.offsets()
+	l, pending, backlogs := w.ledger, w.pending.offsets(), slices.Collect(maps.Values(w.backlogs))
 	w.mu.Unlock()
+	l.open = union(append(backlogs, l.open)...)
 	l.skipTo(logStart, time.Now())
-	for _, unread := range l.open {
-		open = open.extend(unread)
-	}
-	l.open = open
+	l.open = union(pending, l.open)
 	return l
 }

@@ -116,7 +116,7 @@ func (d *Destination) Send(ctx context.Context, r sink.Request) (*sink.Reply, er
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, d.timeout())
+	ctx, cancel := withTimeout(ctx, d.timeout(), &r)
 	defer cancel()
 	response, err := d.post(ctx, m, r.Records)
 	if err != nil {
@@ -142,6 +142,25 @@ func (d *Destination) Send(ctx context.Context, r sink.Request) (*sink.Reply, er
 	return nil, d.statusError(response, m.detail(response, body), r.Records)
 }
 
+// withTimeout limits the time of a request. Its waits in r.Reserve do not count, because the endpoint is not their cause.
+func withTimeout(parent context.Context, timeout time.Duration, r *sink.Request) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(parent)
+	deadline, reserve := time.Now().Add(timeout), r.Reserve
+	timer := time.AfterFunc(timeout, func() { cancel(context.DeadlineExceeded) })
+	r.Reserve = func(ctx context.Context, bytes int64) error {
+		timer.Stop()
+		left := time.Until(deadline)
+		err := reserve(ctx, bytes)
+		deadline = time.Now().Add(left)
+		timer.Reset(left)
+		return err
+	}
+	return ctx, func() {
+		timer.Stop()
+		cancel(nil)
+	}
+}
+
 // post sends a message, and marks its records if the endpoint may still be processing them.
 func (d *Destination) post(ctx context.Context, m message, records []*sink.Record) (*http.Response, error) {
 	var sent atomic.Int32 // the transport itself repeats a request whose reused connection breaks
@@ -150,6 +169,9 @@ func (d *Destination) post(ctx context.Context, m message, records []*sink.Recor
 		return nil, d.failure(m.credentials, err)
 	}
 	response, err := d.client.Do(request)
+	if err != nil {
+		err = cmp.Or(context.Cause(ctx), err) // HTTP/2 reports only that the request was canceled
+	}
 	switch {
 	case err != nil && sent.Load() == 0:
 		return nil, d.failure(m.credentials, err)

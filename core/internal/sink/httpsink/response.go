@@ -2,6 +2,7 @@ package httpsink
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"compress/zlib"
 	"context"
@@ -123,28 +124,35 @@ func (d *Destination) readBody(ctx context.Context, r sink.Request, m message, r
 	if d.Spec.HTTP.ReplyTopic != "" {
 		limit, limitName = d.MaxReplyBytes(), "the reply topic's max.message.bytes"
 	}
-	memory, encoding := limit, response.Header.Get("Content-Encoding")
-	if response.ContentLength >= 0 {
-		memory = min(limit, response.ContentLength)
-	}
-	decodes := encoding != "" && (d.condition != nil || !m.echoes.Empty())
-	if decodes {
-		memory += limit
+	reserve := func(bytes int64) error {
+		if err := r.Reserve(ctx, bytes); err != nil { // a lack of memory is not the fault of the record
+			markInDoubt(r.Records)
+			return &sink.Failure{Err: d.failure(m.credentials, err)}
+		}
+		return nil
 	}
 	buffer := bytes.NewBuffer([]byte{}) // an empty reply is not a tombstone
-	_, err := buffer.ReadFrom(io.LimitReader(response.Body, smallBody))
-	if err == nil && (buffer.Len() == smallBody || decodes) {
-		if err := r.Reserve(ctx, memory); err != nil { // a lack of memory is not the fault of the record
-			markInDoubt(r.Records)
-			return nil, nil, &sink.Failure{Err: d.failure(m.credentials, err)}
+	// The memory doubles with the bytes that have arrived, so a stalled response holds little.
+	for part := int64(smallBody); ; {
+		n, err := buffer.ReadFrom(io.LimitReader(response.Body, part))
+		if err != nil {
+			return nil, nil, d.incomplete(m, r.Records, cmp.Or(context.Cause(ctx), err))
 		}
-		_, err = buffer.ReadFrom(io.LimitReader(response.Body, limit+1-smallBody))
-	}
-	if err != nil {
-		return nil, nil, d.incomplete(m, r.Records, err)
+		size := int64(buffer.Len())
+		if n < part || size > limit {
+			break
+		}
+		part = min(size, limit+1-size)
+		if err := reserve(part); err != nil {
+			return nil, nil, err
+		}
 	}
 	body, plain = buffer.Bytes(), buffer.Bytes()
-	if decodes && len(body) > 0 {
+	var err error
+	if encoding := response.Header.Get("Content-Encoding"); encoding != "" && len(body) > 0 && (d.condition != nil || !m.echoes.Empty()) {
+		if err := reserve(limit); err != nil {
+			return nil, nil, err
+		}
 		plain, err = decompress(encoding, body, limit)
 	}
 	var problem string
