@@ -34,6 +34,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/lookup"
 	"github.com/wasmill/wasmill/core/internal/outbound"
 	"github.com/wasmill/wasmill/core/internal/transforms/statestore"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/reassign"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/raftstore/log"
@@ -182,7 +183,10 @@ func (a *assembly) openStores() (err error) {
 	if err != nil {
 		return err
 	}
-	a.files = &admin.ModuleFiles{Store: modules, Peers: a.member.Peers, Others: a.member.Directory.Others}
+	a.files = &admin.ModuleFiles{
+		Store: modules, Peers: a.member.Peers, Others: a.member.Directory.Others,
+		Image: func() *metadata.Image { return a.meta.Image() }, // the metadata opens later
+	}
 	o.Engine.CacheDir, o.Engine.FS, o.Engine.Logger, o.Engine.Observer = a.dir.CompileCache(), o.FS, a.logger, o.Observer
 	o.Engine.Trusted = search.IsPlugin
 	a.engine, err = engine.New(o.Engine)

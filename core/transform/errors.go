@@ -58,12 +58,20 @@ func runError(err error) error {
 	case errors.As(err, new(*pipeline.ExhaustedError)):
 		return errcode.New(errcode.TransformFailed, "%w", err)
 	case errors.Is(err, engine.ErrUnavailable):
-		return errcode.New(errcode.ModuleUnavailable, "%w", err)
+		return moduleFault(err, "%w", err)
 	case errors.Is(err, engine.ErrStart):
 		return errcode.New(errcode.InvalidPipeline, "%w; replace the module or its configuration", err)
 	default:
 		return errcode.New(errcode.Overloaded, "the system could not run it: %w; retry", err).With("retry_after_ms", 1000)
 	}
+}
+
+// moduleFault is the error for a module that cannot be loaded: MODULE_UNAVAILABLE, unless it was deleted.
+func moduleFault(cause error, format string, args ...any) error {
+	if errcode.Is(cause, errcode.UnknownModule) {
+		return errcode.From(cause)
+	}
+	return errcode.New(errcode.ModuleUnavailable, format, args...)
 }
 
 // isBrokerFault reports whether a pipeline failed to load for a reason other than its definition or its modules.

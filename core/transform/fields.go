@@ -41,7 +41,7 @@ func (l *Loader) describeAll(ctx context.Context, image *metadata.Image, stages 
 		if err != nil && ctx.Err() != nil {
 			return nil, runError(err)
 		} else if err != nil {
-			return nil, errcode.New(errcode.ModuleUnavailable, "stage %d: %w", i, err)
+			return nil, moduleFault(err, "stage %d: %w", i, err)
 		}
 		config, _, err := image.Access().ExpandSecretsWith(*s, l.SecretKeys)
 		if err != nil { // the stage cannot be loaded, but its earlier output may still be read

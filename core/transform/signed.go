@@ -27,7 +27,7 @@ func (l *Loader) checkSigned(ctx context.Context, image *metadata.Image, spec Sp
 		if !known {
 			wasm, err := l.Modules.Get(ctx, hash)
 			if err != nil {
-				return errcode.New(errcode.ModuleUnavailable, "stage %d: %w", i, err)
+				return moduleFault(err, "stage %d: %w", i, err)
 			}
 			verdict = signature.Verify(wasm, l.TrustedKeys)
 			l.verified.Store(hash, verdict)

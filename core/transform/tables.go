@@ -120,7 +120,7 @@ func (l *Loader) checkTableRoutes(ctx context.Context, image *metadata.Image, sp
 	for i := first; i < len(spec.Stages); i++ {
 		name, err := l.Builtin(ctx, image.Module(spec.Stages[i].Module, spec.Stages[i].Version).SHA256)
 		if err != nil {
-			return errcode.New(errcode.ModuleUnavailable, "stage %d: %w", i, err)
+			return moduleFault(err, "stage %d: %w", i, err)
 		}
 		if name == "route" {
 			return errcode.New(errcode.InvalidPipeline, "stage %d: a write pipeline cannot route after stage %d, which reads "+

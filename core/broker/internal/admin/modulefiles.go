@@ -29,10 +29,41 @@ type ModuleFiles struct {
 	*store.Store
 	Peers  remote.Peers // nil for a broker that is alone
 	Others func() []raft.ServerID
+	Image  func() *metadata.Image
 }
 
-// Get implements pipeline.ModuleSource. A module that is missing here, or damaged, comes from another broker.
+// Get implements pipeline.ModuleSource. The error is UNKNOWN_MODULE if the module was deleted after the caller found it.
 func (m *ModuleFiles) Get(ctx context.Context, hash string) ([]byte, error) {
+	// A file is added before its version and removed after it. A missing file is therefore a fault only if the metadata
+	// had the module throughout the read.
+	for {
+		before := m.Image()
+		wasm, err := m.fetch(ctx, hash)
+		switch after := m.Image(); {
+		case !errors.Is(err, fs.ErrNotExist):
+			return wasm, err
+		case !after.HasHash(hash):
+			return nil, errcode.New(errcode.UnknownModule, "the module was deleted during the request; push it again, then retry")
+		case versionWith(before, hash) == versionWith(after, hash):
+			return nil, err
+		}
+	}
+}
+
+// versionWith returns a module version that has a SHA-256, or nil.
+func versionWith(image *metadata.Image, hash string) *metadata.Module {
+	for _, newest := range image.Modules() {
+		for _, m := range image.ModuleVersions(newest.Name) {
+			if m.SHA256 == hash {
+				return m
+			}
+		}
+	}
+	return nil
+}
+
+// fetch reads a module. One that is missing here, or damaged, comes from another broker.
+func (m *ModuleFiles) fetch(ctx context.Context, hash string) ([]byte, error) {
 	wasm, err := m.Store.Get(ctx, hash)
 	if err == nil || !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, store.ErrDamaged) {
 		return wasm, err
