@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"crypto/sha1"
 	"crypto/x509"
 	"encoding/pem"
 	"io"
@@ -93,12 +94,32 @@ func expectLine(t *testing.T, resp *http.Response, text string) {
 	t.Errorf("%.80s: status %d without %q: %.300s", resp.Request.URL, resp.StatusCode, text, last)
 }
 
-func TestNginxRecipe(t *testing.T) {
+func findNginx(t *testing.T) string {
 	onPath, _ := exec.LookPath("nginx")
 	inSbin, _ := exec.LookPath("/usr/sbin/nginx")
 	program := cmp.Or(os.Getenv("WASMILL_TEST_NGINX"), onPath, inSbin)
-	if program == "" || testing.Short() {
-		t.Skip("needs nginx and takes a minute")
+	if program == "" {
+		t.Skip("needs nginx")
+	}
+	return program
+}
+
+// Twilio signs the public URL, which the broker can rebuild only if the proxy passes the host.
+func TestNginxPassesTwilioMessages(t *testing.T) {
+	program := findNginx(t)
+	t.Parallel()
+	b := harness.Start(t, harness.Options{})
+	topic(t, b.Client(t), "events", 1)
+	putSource(t, b.Client(t), "sms", api.SourceSpec{Scheme: api.SchemeTwilio})
+	const path = api.WebhookPath + "sms"
+	expectLine(t, startNginx(t, program, b).open(t, "POST", path, []byte("Body=hi"), "Content-Type", "application/x-www-form-urlencoded",
+		"X-Twilio-Signature", base64MAC(sha1.New, "https://broker.example.com"+path+"Bodyhi")), "<Response/>")
+}
+
+func TestNginxRecipe(t *testing.T) {
+	program := findNginx(t)
+	if testing.Short() {
+		t.Skip("takes a minute")
 	}
 	t.Parallel()
 	b := harness.Start(t, harness.Options{Args: []string{"--advertise", "https://broker.example.com"}})
