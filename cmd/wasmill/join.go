@@ -33,15 +33,14 @@ const (
 )
 
 // findPeers lets other brokers connect, and finds out which broker this is. The broker closes the listener; after an
-// error the process ends. See joiner for started, and invocation for outdated.
-func findPeers(
-	ctx context.Context, cfg config.Config, http net.Listener, sec *security, started func() error, outdated bool,
-) (peers broker.PeerOptions, id string, err error) {
+// error the process ends.
+func (l launch) findPeers(ctx context.Context) (peers broker.PeerOptions, id string, err error) {
+	cfg, http, sec := l.cfg, l.ln, l.security
 	if peers, err = openPeers(cfg, http, sec); err == nil {
-		err = recoverer{cfg, http.(*net.TCPListener), peers, sec}.finishPending(ctx, outdated)
+		err = recoverer{cfg, http.(*net.TCPListener), peers, sec}.finishPending(ctx, l.outdated)
 	}
 	if err == nil {
-		j := joiner{logger: sec.logger, security: sec, size: cfg.ClusterSize, started: started}
+		j := joiner{logger: sec.logger, security: sec, size: cfg.ClusterSize, started: l.started}
 		j.seeds, j.own = seedURLs(cfg)
 		id, err = j.enter(ctx, cfg, http.(*net.TCPListener), &peers)
 	}

@@ -67,20 +67,19 @@ func runBroker(ctx context.Context, cfg config.Config, in invocation, logger *sl
 		notifySystemd(logger, "READY=1")
 		return announce(out, ln, kafka, cfg)
 	})
-	peers, id, err := findPeers(ctx, cfg, ln, sec, started, in.outdated)
-	if err != nil {
+	l := launch{
+		cfg: cfg, logger: logger, started: started, ln: ln, kafka: kafka, security: sec, began: began,
+		secretKeys: keys, invocation: in,
+	}
+	if l.peers, l.cfg.BrokerID, err = l.findPeers(ctx); err != nil {
 		return openError(err, cfg)
 	}
-	cfg.BrokerID = id
-	logStart(logger, cfg, ln)
-	sec.warn(ln, kafka.ports, cfg.Advertise, peers)
-	return serveBroker(ctx, launch{
-		cfg: cfg, logger: logger, started: started, ln: ln, kafka: kafka, peers: peers, security: sec, began: began,
-		secretKeys: keys, invocation: in,
-	})
+	logStart(logger, l.cfg, ln)
+	sec.warn(ln, kafka.ports, cfg.Advertise, l.peers)
+	return serveBroker(ctx, l)
 }
 
-// launch is a broker that has its listeners and its id.
+// launch is a broker that has its listeners. findPeers determines its peers and its id.
 type launch struct {
 	cfg      config.Config
 	logger   *slog.Logger

@@ -32,12 +32,12 @@ func Successor(image *Image, clusterID string, brokers []*Broker, topics []*Topi
 	if err != nil {
 		return nil, fmt.Errorf("derive the metadata of cluster %s: %w", clusterID, err)
 	}
-	next.skipIssued()
+	skipIssued(next)
 	return next, nil
 }
 
 // skipIssued leaves the gaps in an image, which must belong to the caller.
-func (i *Image) skipIssued() {
+func skipIssued(i *Image) {
 	i.nextTopic += successorIDGap
 	i.nextDerived += successorIDGap
 	for key, last := range i.counters.All() {
@@ -122,11 +122,11 @@ func ancestorCounter(name string) string { return counterKey("ancestor", name) }
 // because the request that paused or changed one may be among the lost changes, and the original of a copy may still run.
 func (l Lineage) Recovered(parent *Image) *Image {
 	next := *Connectors(l).halted(haltedByRecovery + " and may have lost recent changes; check its definition, then resume it")
-	next.continueFrom(Lineage{parent}.Name())
+	continueFrom(&next, Lineage{parent}.Name())
 	return &next
 }
 
 // continueFrom counts a recovery from the cluster with a Lineage.Name. The image must belong to the caller.
-func (i *Image) continueFrom(parent string) {
+func continueFrom(i *Image, parent string) {
 	i.counters = i.counters.With(recoveriesCounter, uint64(Lineage{i}.Recoveries())+1).With(ancestorCounter(parent), 1)
 }
