@@ -36,6 +36,8 @@ func TestAModuleCannotWriteToTheSourceOfItsDerivation(t *testing.T) {
 	if letters := run("dead-letter list refused --json"); strings.Count(letters, "cannot write to its source") != 3 {
 		t.Errorf("the dead letters are %s", letters)
 	}
+	run("derive create lossy --topic jobs --output finished --stage retry,on_error=drop")
+	awaitOutput(t, b, "derive get lossy", "paused: partition 0")
 }
 
 func TestARecreatedViewKeepsNoOffsetsOfAnotherTopic(t *testing.T) {

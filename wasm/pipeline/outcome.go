@@ -35,7 +35,7 @@ type Fault struct {
 	Waived bool
 	// Timer means that the fault concerns a timer that followed Source, and not Source itself.
 	Timer bool
-	// Limit means that the pause follows from StageSpec.PauseCode or ClosesWindows. Message has the remedy.
+	// Limit means that the pause follows from StageSpec.PauseCode, ClosesWindows or a write to the source. Message has the remedy.
 	Limit bool
 }
 

@@ -65,7 +65,7 @@ func (r *run) failBy(i int, c cause, ofResults bool) {
 	r.outcome.Failed++
 	r.current.log.note(r.pipeline.now(), c.message)
 	policy := r.current.policy
-	if remedy := (closing{r}).remedy(i, ofResults); remedy != "" {
+	if remedy := (closing{r}).remedy(i, ofResults); remedy != "" || c.limit {
 		policy, c.limit, c.message = abi.OnErrorPause, true, c.message+remedy
 	}
 	if policy == abi.OnErrorSkip && r.call.Timer {

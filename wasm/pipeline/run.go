@@ -360,7 +360,8 @@ func (r *run) record(i int, group []abi.Action) {
 	own, why := r.check(i, group)
 	if why != nil {
 		// The message can name the topic that the module chose.
-		r.failBy(i, cause{outcome: OutcomeFailed, message: r.current.pool.MaskSecrets(why.Error())}, true)
+		pauses := errors.Is(why, errToSource) && r.current.policy == abi.OnErrorDrop
+		r.failBy(i, cause{outcome: OutcomeFailed, message: r.current.pool.MaskSecrets(why.Error()), limit: pauses}, true)
 		return
 	}
 	r.follow(i, group, own)
