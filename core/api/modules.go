@@ -144,16 +144,4 @@ type DryRunOutput struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Record
-	// JSONRecord is a copy of Record that is set when a response is decoded.
-	//
-	// Deprecated: Use Record.
-	JSONRecord Record `json:"-"`
-}
-
-// UnmarshalJSON decodes an output and sets JSONRecord.
-func (o *DryRunOutput) UnmarshalJSON(data []byte) error {
-	type fields DryRunOutput // without this method
-	err := json.Unmarshal(data, (*fields)(o))
-	o.JSONRecord = o.Record
-	return err
 }

@@ -23,7 +23,6 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/httpapi/apitest"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
@@ -269,7 +268,7 @@ func (ts *testServer) object(a answer) map[string]any {
 // batch makes a record batch of values v0, v1 ...
 func batch(t testing.TB, n int) []byte {
 	t.Helper()
-	return recordtest.Build(t, record.BuilderOptions{}, recordtest.At(apitest.Time.UnixMilli(), recordtest.Numbered(n))...)
+	return recordtest.Build(t, record.BuilderOptions{}, recordtest.At(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC).UnixMilli(), recordtest.Numbered(n))...)
 }
 
 // dial opens a raw connection.

@@ -45,21 +45,3 @@ func resolve(name string) string {
 	}
 	return filepath.Join(resolve(parent), filepath.Base(name))
 }
-
-// NewDirectoryRepository returns the repository in a directory.
-//
-// Deprecated: Use OpenStore.
-func NewDirectoryRepository(dir string, timeout time.Duration) (*Repository, error) {
-	return NewS3Repository(filepath.Clean(dir), "", nil, timeout)
-}
-
-// NewS3Repository returns the repository at s3://BUCKET/PREFIX.
-//
-// Deprecated: Use OpenStore.
-func NewS3Repository(location, endpoint string, getenv func(string) string, timeout time.Duration) (*Repository, error) {
-	store, err := OpenStore(location, endpoint, getenv, timeout)
-	if err != nil {
-		return nil, err
-	}
-	return &Repository{Store: store}, nil
-}

@@ -119,9 +119,6 @@ func (d durations) Produce(context.Context) ([]metricdata.ScopeMetrics, error) {
 		}
 	}
 	show("wasmill.phase.duration", "Duration of each phase of record processing.", phases)
-	if len(all.Metrics) > 0 {
-		all.Metrics = append(all.Metrics, stageDuration(all.Metrics[0]))
-	}
 	show("wasmill.module.call.duration", "Duration of a module call for one batch.", modules)
 	show("wasmill.http.request.duration", "Time from the first byte of an HTTP request to the last byte of its response.", requests)
 	show("wasmill.kafka.request.duration", "Time from the header of a Kafka request to the last byte of its response.", kafka)

@@ -78,7 +78,7 @@ type instruments struct {
 	activeRequests                      gauge
 	kafkaReceived, kafkaSent            counter
 	kafkaRackFetched                    counter
-	memoryInUse, memoryLimit, inFlight  gauge
+	memoryInUse, memoryLimit            gauge
 }
 
 // make declares every instrument and has collect called when a reader wants their values.
@@ -157,7 +157,6 @@ func (i *instruments) makeRequests(count func(into *counter, name, unit, help st
 	count(&i.kafkaRackFetched, "wasmill.kafka.rack.fetched", "By",
 		"Record bytes sent to Kafka consumers that name their rack, by whether this broker is in that rack.")
 	show(&i.activeRequests, "wasmill.http.active_requests", "{request}", "HTTP requests in flight, including long polls and streams.")
-	show(&i.inFlight, "wasmill.http.in_flight", "By", "Deprecated: use wasmill_memory_in_use_bytes.")
 	show(&i.memoryInUse, "wasmill.memory.in_use", "By", "Memory in use by requests, by budget.")
 	show(&i.memoryLimit, "wasmill.memory.limit", "By", "Memory limit for requests, by budget.")
 }

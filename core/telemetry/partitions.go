@@ -162,9 +162,6 @@ func (t *Telemetry) collectRequests(o metric.Observer) {
 				o.ObserveInt64(i.memoryInUse, u.InUse, budget)
 			}
 			o.ObserveInt64(i.memoryLimit, u.Limit, budget)
-			if u.Budget == budgetBodies || u.Budget == budgetAnswers {
-				o.ObserveInt64(i.inFlight, u.InUse, labels(attribute.String("held_by", u.Budget)))
-			}
 		}
 	}
 }

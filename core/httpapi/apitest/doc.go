@@ -1,3 +1,2 @@
 // Package apitest helps to test users of a broker's HTTP API. Conform is the kit of cases that every broker must pass.
-// Fake, a broker in memory, is deprecated.
 package apitest

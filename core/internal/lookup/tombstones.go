@@ -60,21 +60,6 @@ func (m *Manager) Tombstones(topic *metadata.Topic, partition int32) Tombstones 
 	}
 }
 
-// TombstoneAge returns how long compaction must keep the tombstones of a topic that is or was a table, and 0 for another.
-//
-// Deprecated: Use Tombstones, which covers every topic and lets the tombstones of a former table expire.
-func (m *Manager) TombstoneAge(name string) time.Duration {
-	image := m.Image()
-	switch topic := image.Topic(name); {
-	case topic == nil:
-	case m.find(name) != nil:
-		return m.Tombstones(topic, 0).MinAge
-	case slices.Contains(metadata.History{Image: image}.FormerTables(), topic.ID):
-		return math.MaxInt64
-	}
-	return 0
-}
-
 // HidesRows reports whether a tombstone in this broker's current copy of a table hides a row in another partition or
 // spelling. Compaction does not remove such a row.
 func (m *Manager) HidesRows(name string) bool {

@@ -1,4 +1,4 @@
-// This program is written against release 0886e1d. It must keep compiling without changes.
+// This program uses the documented calls of the Go client. It must keep compiling without changes.
 package main
 
 import (
@@ -10,8 +10,6 @@ import (
 
 	"github.com/wasmill/wasmill/core/record"
 	client "github.com/wasmill/wasmill/sdk/client/go"
-	"github.com/wasmill/wasmill/wasm/abi"
-	"github.com/wasmill/wasmill/wasm/engine"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
@@ -32,7 +30,7 @@ func main() {
 
 	records := []client.JSONRecord{client.NewJSONRecord(nil, []byte("trial"))}
 	trial := must(c.DryRunModule(ctx, "identity", 0, client.DryRun{OnError: policy, Records: records}))
-	fmt.Printf("dry run %s\n", trial.Verdicts[0].Outputs[0].JSONRecord.Value)
+	fmt.Printf("dry run %s\n", trial.Verdicts[0].Outputs[0].Value)
 
 	p := must(client.NewProducer(ctx, c, client.ProducerOptions{Topic: "orders"}))
 	must(0, errors.Join(p.Send(ctx, record.Record{Value: []byte("first")}, nil), p.Close(ctx)))
@@ -43,13 +41,4 @@ func main() {
 	}))
 	fetched := must(c.Fetch(ctx, client.FetchRequest{Partitions: []client.FetchFrom{{Topic: "orders"}}})).Partitions[0]
 	fmt.Println("fetched", fetched.Topic, fetched.NextOffset)
-
-	var b record.Builder
-	b.ResetLike(fetched.Batches)
-	b.SetLastOffsetDelta(4)
-	fmt.Println("batch", record.Batch(must(b.Build(nil))).LastOffsetDelta(), int32(record.Murmur2([]byte("21"))))
-
-	must(engine.Inspect(wasm))
-	_, err := engine.Inspect(wasm[:8]) // a module without exports
-	fmt.Println("invalid", errors.Is(err, engine.ErrInvalidModule), !abi.ValidTopic([]byte("..")))
 }

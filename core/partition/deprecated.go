@@ -1,8 +1,0 @@
-package partition
-
-import "github.com/wasmill/wasmill/core/replica"
-
-// ErrLogShort moved to package replica.
-//
-// Deprecated: Use replica.ErrLogShort.
-var ErrLogShort = replica.ErrLogShort
