@@ -5,6 +5,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/access"
+	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/dispatch"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
@@ -152,7 +153,7 @@ func (b *Broker) PutQueue(
 		return nil, false, err
 	}
 	expected, _ := ctx.Value(expectedQueueKey{}).(*uint64)
-	return b.queues.PutQueue(ctx, name, spec, start, expected, allow)
+	return b.queues.PutQueue(ctx, name, spec, start, coordination.QueueConditions{Expected: expected, Allow: allow})
 }
 
 // DeleteQueue deletes a work queue. Its topic keeps the records.

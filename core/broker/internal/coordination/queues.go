@@ -134,12 +134,19 @@ func (svc *Queues) Settle(ctx context.Context, name string, action queue.Action,
 		name, len(answer.Invalid), len(receipts)).With("receipts", shape.Convert(answer.Invalid, queue.Receipt.String))
 }
 
-// PutQueue implements broker.Broker.PutQueue. It calls allow after it has resolved the names in spec, so that the
-// permissions cover the topics and views that the queue is bound to.
+// QueueConditions are what PutQueue requires.
+type QueueConditions struct {
+	Expected *uint64 // as in dispatch.Request
+	// Allow is called after the names in the spec are resolved, so that the permissions cover the topics and views that the queue is
+	// bound to.
+	Allow func() error
+}
+
+// PutQueue implements broker.Broker.PutQueue.
 func (svc *Queues) PutQueue(
-	ctx context.Context, name string, spec api.QueueSpec, start fetch.OffsetSpec, expected *uint64, allow func() error,
+	ctx context.Context, name string, spec api.QueueSpec, start fetch.OffsetSpec, only QueueConditions,
 ) (q *api.Queue, created bool, err error) {
-	r := &dispatch.Request{Do: dispatch.Put, Queue: name, Expected: expected}
+	r := &dispatch.Request{Do: dispatch.Put, Queue: name, Expected: only.Expected}
 	if r.Config, err = queueConfig(name, spec); err != nil {
 		return nil, false, err
 	}
@@ -149,7 +156,7 @@ func (svc *Queues) PutQueue(
 	if err := svc.bind(ctx, r); err != nil {
 		return nil, false, err
 	}
-	if err := allow(); err != nil {
+	if err := only.Allow(); err != nil {
 		return nil, false, err
 	}
 	offsets, logs, err := svc.offsetsAt(ctx, spec.Topic, nil, start, start.At != fetch.OffsetEarliest)
