@@ -32,12 +32,13 @@ func Successor(image *Image, clusterID string, brokers []*Broker, topics []*Topi
 	if err != nil {
 		return nil, fmt.Errorf("derive the metadata of cluster %s: %w", clusterID, err)
 	}
-	skipIssued(next)
+	Lineage{next}.skipIssued()
 	return next, nil
 }
 
-// skipIssued leaves the gaps in an image, which must belong to the caller.
-func skipIssued(i *Image) {
+// skipIssued leaves the gaps in the image, which must belong to the caller.
+func (l Lineage) skipIssued() {
+	i := l.Image
 	i.nextTopic += successorIDGap
 	i.nextDerived += successorIDGap
 	for key, last := range i.counters.All() {
@@ -122,11 +123,12 @@ func ancestorCounter(name string) string { return counterKey("ancestor", name) }
 // because the request that paused or changed one may be among the lost changes, and the original of a copy may still run.
 func (l Lineage) Recovered(parent *Image) *Image {
 	next := *Connectors(l).halted(haltedByRecovery + " and may have lost recent changes; check its definition, then resume it")
-	continueFrom(&next, Lineage{parent}.Name())
+	Lineage{&next}.continueFrom(Lineage{parent}.Name())
 	return &next
 }
 
 // continueFrom counts a recovery from the cluster with a Lineage.Name. The image must belong to the caller.
-func continueFrom(i *Image, parent string) {
-	i.counters = i.counters.With(recoveriesCounter, uint64(Lineage{i}.Recoveries())+1).With(ancestorCounter(parent), 1)
+func (l Lineage) continueFrom(parent string) {
+	i := l.Image
+	i.counters = i.counters.With(recoveriesCounter, uint64(l.Recoveries())+1).With(ancestorCounter(parent), 1)
 }

@@ -30,8 +30,9 @@ func (c TakeOver) apply(next *Image, at time.Time) (Result, error) {
 	if c.Copy == (Lineage{next}).Copy() {
 		return Result{}, nil
 	}
-	skipIssued(next)
-	continueFrom(next, Lineage{next}.Name())
+	lineage := Lineage{next}
+	lineage.skipIssued()
+	lineage.continueFrom(lineage.Name())
 	next.counters = next.counters.With(copyCounter, c.Copy).With(tookOverCounter(c.Directory), uint64(at.UnixMilli()))
 	for _, k := range (Connectors{next}).List() {
 		if !k.Creator.Deleted && (strings.HasPrefix(k.Halted, haltedByRecovery) || strings.HasPrefix(k.Halted, haltedByRestore)) {
