@@ -69,16 +69,22 @@ func ValueOperands(plugin, condition string) (operands []string) {
 	return operands
 }
 
-var presenceWord = regexp.MustCompile(`exists|null|has`)
+// presenceTest matches a string, or else a test of whether an operand exists or is null.
+var presenceTest = regexp.MustCompile(`(?s)` + stringLiteral + `|\bhas\(` + namePath + `\)|` + namePath + `(?:\s+exists|\s*[=!]=\s*null)\b`)
 
-// testsOnlyPresence reports whether a condition only asks if an operand exists or is null.
-func testsOnlyPresence(condition, operand string) bool {
-	if !presenceWord.MatchString(condition) { // compiling a pattern is slow
-		return false
+// comparedOperands returns the operands whose content a condition uses.
+func comparedOperands(plugin, condition string) map[string]bool {
+	rest := presenceTest.ReplaceAllStringFunc(condition, func(match string) string {
+		if isString(match) {
+			return match
+		}
+		return " true "
+	})
+	compared := map[string]bool{}
+	for _, text := range ValueOperands(plugin, rest) {
+		compared[text] = true
 	}
-	quoted := regexp.QuoteMeta(operand)
-	presence := regexp.MustCompile(quoted + `\s+exists\b|` + quoted + `\s*[=!]=\s*null\b|\bhas\(` + quoted + `\)`)
-	return strings.Contains(condition, operand) && !strings.Contains(presence.ReplaceAllString(condition, ""), operand)
+	return compared
 }
 
 // conditionPaths returns the fields of the value that the conditions of a plugin test.
@@ -91,10 +97,11 @@ func conditionPaths(plugin string, config []byte) (paths []schema.Path) {
 
 // operandPaths returns the fields of the value that one condition or expression reads.
 func operandPaths(plugin, condition string) (paths []schema.Path) {
+	compared := comparedOperands(plugin, condition)
 	for _, operand := range ValueOperands(plugin, condition) {
 		if path, err := schema.ParsePath(operand); err == nil && !isWholeValue(operand) {
 			path.Readings = path.Readings[len(path.Readings)-1:] // the root is mandatory
-			path.Compares = !testsOnlyPresence(condition, operand)
+			path.Compares = compared[operand]
 			paths = append(paths, path)
 		}
 	}

@@ -1,7 +1,9 @@
 package builtin
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -22,5 +24,41 @@ func TestValueOperands(t *testing.T) {
 		if got := ValueOperands(c.plugin, c.condition); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", c.condition, got, c.want)
 		}
+	}
+}
+
+func TestConditionsCompareFieldsUnlessTheyTestOnlyTheirPresence(t *testing.T) {
+	for _, c := range []struct {
+		plugin, condition string
+		want              []string
+	}{
+		{"filter", `value.a exists and value.b != null and value['c d']==null and value.e > 1`, []string{"value.e"}},
+		{"filter", `value.a exists and value.a > 1`, []string{"value.a", "value.a"}},
+		{"filter", `value.a exists and value.ab == 'value.ab exists' and value.c == nullable`, []string{"value.ab", "value.c"}},
+		{"cel", `has(value.a) && value.b != null && value.l.exists(x, x.t > 1)`, []string{"value.l", "value.l.t"}},
+	} {
+		var got []string
+		for _, path := range operandPaths(c.plugin, c.condition) {
+			if path.Compares {
+				got = append(got, path.Text)
+			}
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %q, want %q", c.condition, got, c.want)
+		}
+	}
+}
+
+func TestDescriptionGrowsWithTheCondition(t *testing.T) {
+	allocated := func(clauses int) uint64 {
+		var keep []string
+		for i := range clauses {
+			keep = append(keep, fmt.Sprintf("(value.shop%d exists and value.total > %d)", i, i))
+		}
+		config := fmt.Appendf(nil, `{"keep":%q}`, strings.Join(keep, " or "))
+		return uint64(testing.AllocsPerRun(1, func() { Describe("filter", config) }))
+	}
+	if few, many := allocated(100), allocated(1000); many > 11*few || many > 1000*100 {
+		t.Errorf("100 clauses take %d allocations, and 1000 take %d", few, many)
 	}
 }

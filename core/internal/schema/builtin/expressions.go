@@ -12,10 +12,12 @@ const (
 	word   = `(?:` + letter + `)(?:` + letter + `|-)*`
 	spaces = `[\s\v\pZ\x{85}]*`
 	member = `\.` + spaces + word + `|\[` + spaces + `(?:\*|` + stringLiteral + `)?` + spaces + `\]`
+
+	namePath = word + `(?:` + spaces + `(?:` + member + `))*`
 )
 
 var (
-	token          = regexp.MustCompile(`(?s)` + stringLiteral + `|\d[\w.]*|` + word + `(?:` + spaces + `(?:` + member + `))*|[!-~]`)
+	token          = regexp.MustCompile(`(?s)` + stringLiteral + `|\d[\w.]*|` + namePath + `|[!-~]`)
 	stringOrSpaces = regexp.MustCompile(`(?s)` + stringLiteral + `|[\s\v\pZ\x{85}]+`)
 )
 
