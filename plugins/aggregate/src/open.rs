@@ -7,6 +7,10 @@ use std::rc::Rc;
 
 /// Only the first entry may take more memory, and keeps it for the next call.
 const MAX_BYTES: usize = 16 << 10;
+/// No entry is added once all would exceed this size if they were as large as the last.
+const MAX_TOTAL_BYTES: usize = 6 << 20;
+/// The cache holds all hopping windows of a record, for several groups. Otherwise each record would read and write them all.
+const SLOTS: usize = 1 << 14;
 
 /// The totals of a group from a start time on. `T` is what their kind of window stores with them.
 pub struct Entry<T> {
@@ -17,14 +21,26 @@ pub struct Entry<T> {
     pub changed: bool,
 }
 
+impl<T> Entry<T> {
+    /// Whether the entry is too large for an index. `base` is its memory without the group and the parts of records.
+    #[inline(always)]
+    fn is_too_large(&self, index: usize, base: usize) -> bool {
+        let parts = self.totals.capacity();
+        index > 0 && (parts > MAX_BYTES || index * (base + parts + 2 * self.key.capacity()) > MAX_TOTAL_BYTES)
+    }
+}
+
 pub struct Open<T> {
     pub layout: Rc<Layout>,
-    entries: Cache<Entry<T>>,
+    entries: Cache<Entry<T>, SLOTS>,
+    /// See `Entry::is_too_large`.
+    base_bytes: usize,
 }
 
 impl<T: Default> Open<T> {
     pub fn new(layout: &Rc<Layout>) -> Self {
-        Open { layout: layout.clone(), entries: Cache::default() }
+        let base_bytes = size_of::<Entry<T>>() + Totals::base_capacity(layout);
+        Open { layout: layout.clone(), entries: Cache::default(), base_bytes }
     }
 
     /// Returns the index of an entry.
@@ -52,20 +68,21 @@ impl<T: Default> Open<T> {
     /// Whether `close` must precede the next record, now that this entry has been used.
     #[inline(always)]
     pub fn is_full(&mut self, index: usize) -> bool {
-        self.entries.is_full() || index > 0 && self.entry(index).totals.capacity() > MAX_BYTES
+        self.entries.is_full() || self.entries.value(index).is_too_large(index, self.base_bytes)
     }
 
     /// Removes all entries, and passes those that have changed to `store`, with their groups.
     #[inline(always)]
     pub fn close(&mut self, mut store: impl FnMut(&[u8], &Entry<T>)) {
-        let mut is_first = true;
+        let mut index = 0;
         self.entries.clear(|group, _, entry| {
             if entry.changed {
                 store(group, entry);
             }
-            if !std::mem::take(&mut is_first) && entry.totals.capacity() > MAX_BYTES {
-                entry.totals = Totals::new(&self.layout);
+            if entry.is_too_large(index, self.base_bytes) {
+                (entry.key, entry.totals) = (Vec::new(), Totals::new(&self.layout));
             }
+            index += 1;
         });
     }
 }

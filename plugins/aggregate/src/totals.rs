@@ -134,6 +134,12 @@ impl Totals {
         self.top.capacity() + self.picks.iter().map(|pick| pick.value.capacity()).sum::<usize>()
     }
 
+    /// Estimates the memory that totals allocate besides `capacity`.
+    pub fn base_capacity(layout: &Layout) -> usize {
+        let values = if layout.distinct.is_empty() { 0 } else { 4 << 10 };
+        values + layout.fields.len() * size_of::<Stats>() + layout.distinct.len() * size_of::<Set>()
+    }
+
     pub fn has_too_many_ties(&self) -> bool {
         self.layout.top_records.as_ref().is_some_and(|top| top::overflows(&self.top, top))
     }

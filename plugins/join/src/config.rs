@@ -64,9 +64,10 @@ impl Interval {
     }
 
     /// How far a record can be from the first one of its run. A run is removed as a whole, which keeps a record for up
-    /// to twice this time after it expires.
+    /// to twice this time after it expires. A search extends by this time in both directions, so it must not grow with
+    /// the grace period alone.
     pub fn spread(self) -> i64 {
-        (self.length() + self.grace) / 16
+        ((self.length() + self.grace) / 16).min(self.length())
     }
 }
 

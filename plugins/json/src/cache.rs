@@ -2,10 +2,6 @@
 
 use wasmill::bytes::equal;
 
-const FULL: usize = 250;
-const SLOT_BITS: u32 = 10;
-const SLOTS: usize = 1 << SLOT_BITS;
-
 struct Entry<T> {
     name: Vec<u8>,
     number: i64,
@@ -13,30 +9,30 @@ struct Entry<T> {
     value: T,
 }
 
-/// Values by a name and a number.
-pub struct Cache<T> {
+/// Values by a name and a number. `SLOTS` is a power of two, and four times the number of entries.
+pub struct Cache<T, const SLOTS: usize = 1024> {
     /// Those after the first `used` only keep their memory.
     entries: Vec<Entry<T>>,
     used: usize,
     /// A hash table with linear probing. A slot has the index of an entry plus one, or zero.
-    slots: Box<[u8; SLOTS]>,
+    slots: Box<[u16; SLOTS]>,
 }
 
 /// The first slot for an entry that is missing.
 #[derive(Clone, Copy)]
 pub struct Missing(usize);
 
-impl<T> Default for Cache<T> {
+impl<T, const SLOTS: usize> Default for Cache<T, SLOTS> {
     fn default() -> Self {
         Cache { entries: Vec::new(), used: 0, slots: Box::new([0; SLOTS]) }
     }
 }
 
-impl<T> Cache<T> {
+impl<T, const SLOTS: usize> Cache<T, SLOTS> {
     /// Returns the index of a value.
     #[inline(always)]
     pub fn find(&self, name: &[u8], number: i64) -> Result<usize, Missing> {
-        let first = hash(name, number);
+        let first = (hash(name, number) >> (64 - SLOTS.ilog2())) as usize;
         let mut slot = first;
         while let Some(index) = usize::from(self.slots[slot]).checked_sub(1) {
             if self.entries[index].number == number && equal(&self.entries[index].name, name) {
@@ -61,7 +57,7 @@ impl<T> Cache<T> {
         name.clone_into(&mut entry.name);
         (entry.number, entry.slot) = (number, slot);
         self.used += 1;
-        self.slots[slot] = u8::try_from(self.used).expect("a full cache is cleared");
+        self.slots[slot] = u16::try_from(self.used).expect("a full cache is cleared");
         index
     }
 
@@ -78,7 +74,7 @@ impl<T> Cache<T> {
     /// Whether `clear` must precede the next record, which may add up to five entries.
     #[inline(always)]
     pub fn is_full(&self) -> bool {
-        self.used >= FULL
+        self.used + 6 >= SLOTS / 4
     }
 
     /// Removes all entries, and passes each to `last`.
@@ -91,9 +87,9 @@ impl<T> Cache<T> {
     }
 }
 
-/// Returns a slot. Names can be made to collide, which `FULL` keeps cheap.
+/// Names can be made to collide. The limit on the entries bounds the cost of that.
 #[inline(always)]
-fn hash(mut name: &[u8], number: i64) -> usize {
+fn hash(mut name: &[u8], number: i64) -> u64 {
     let mix = |hash: u64, word: u64| (hash.rotate_left(23) ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     let mut hash = mix(0, number as u64);
     while let Some((word, rest)) = name.split_first_chunk() {
@@ -103,5 +99,5 @@ fn hash(mut name: &[u8], number: i64) -> usize {
         (Some(first), Some(last)) => u64::from(u32::from_le_bytes(*first)) << 32 | u64::from(u32::from_le_bytes(*last)),
         _ => name.iter().fold(0, |word, &c| word << 8 | u64::from(c)),
     };
-    (mix(hash, rest) >> (64 - SLOT_BITS)) as usize
+    mix(hash, rest)
 }
