@@ -154,15 +154,21 @@ func (b *Builder) Source(name, topic string) { b.writes(b.add(Source.Named(name)
 // the original that a link copies into it.
 func (b *Builder) Returns(sink, topic string) { b.writes(Sink.Named(sink), Records, topic) }
 
+// Declared returns the edges between the definitions so far and the topics that they name, whether or not those were added.
+// withPrefix lists the topics whose names have a prefix.
+func (b *Builder) Declared(withPrefix func(prefix string) []string) []Edge {
+	edges := slices.Clone(b.edges)
+	for _, r := range b.routers {
+		edges = r.appendRoutes(edges, withPrefix)
+	}
+	return edges
+}
+
 // Graph returns the graph of the definitions so far.
 func (b *Builder) Graph() *Graph {
 	nodes := slices.SortedFunc(maps.Keys(b.nodes), Node.Compare)
-	declared := slices.Clone(b.edges)
-	for _, r := range b.routers {
-		declared = r.appendRoutes(declared, nodes)
-	}
 	var edges []Edge
-	for _, e := range declared {
+	for _, e := range b.Declared(func(prefix string) []string { return topicsWithPrefix(nodes, prefix) }) {
 		if e = b.resolve(e); b.nodes[e.From] && b.nodes[e.To] {
 			edges = append(edges, e)
 		}
@@ -208,7 +214,7 @@ var routeMembers = map[string][]string{
 }
 
 // appendRoutes adds the certain routes before the possible ones.
-func (r router) appendRoutes(edges []Edge, nodes []Node) []Edge {
+func (r router) appendRoutes(edges []Edge, withPrefix func(string) []string) []Edge {
 	var certain, possible []string
 	for _, s := range r.stages {
 		var declared []string
@@ -219,7 +225,7 @@ func (r router) appendRoutes(edges []Edge, nodes []Node) []Edge {
 			if prefix, prefixed := strings.CutSuffix(route, "*"); !prefixed {
 				certain = append(certain, route)
 			} else {
-				possible = append(possible, topicsWithPrefix(nodes, prefix)...)
+				possible = append(possible, withPrefix(prefix)...)
 			}
 		}
 		visitStrings(s.Config, func(member, text string) {

@@ -118,6 +118,23 @@ func (g *Graph) Downstream(follow Filter, origins ...Node) []Node {
 	return found
 }
 
+// Reaches reports whether Downstream has a wanted node. It stops at the nearest one.
+func (g *Graph) Reaches(follow Filter, wanted func(Node) bool, origins ...Node) bool {
+	seen := map[Node]bool{}
+	for queue := slices.Clone(origins); len(queue) > 0; queue = queue[1:] {
+		for _, e := range g.from[queue[0]] {
+			if seen[e.To] || !follow(e) {
+				continue
+			}
+			if wanted(e.To) {
+				return true
+			}
+			seen[e.To], queue = true, append(queue, e.To)
+		}
+	}
+	return false
+}
+
 // Connected returns the starts, and the nodes that edges of either direction join to them.
 func (g *Graph) Connected(starts ...Node) map[Node]bool {
 	found := map[Node]bool{}

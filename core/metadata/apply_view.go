@@ -217,8 +217,7 @@ func (c PutDerivation) startFrom(old *Derivation) (string, error) {
 // Brokers of all releases must agree on the result, so it ignores the other resources.
 func (d *Derivation) checkLoop(i *Image) error {
 	b := flowBuilder{Builder: new(flow.Builder), image: i}
-	others := slices.DeleteFunc(i.Derivations(), func(other *Derivation) bool { return other.Name == d.Name })
-	for _, each := range append(others, d) {
+	for _, each := range d.withFollowers(i) {
 		for _, topic := range each.Sources() {
 			b.Topic(topic)
 		}
@@ -233,6 +232,26 @@ func (d *Derivation) checkLoop(i *Image) error {
 		}
 	}
 	return nil
+}
+
+// withFollowers returns d, and the other derivations that get records or dead letters from it.
+func (d *Derivation) withFollowers(i *Image) []*Derivation {
+	found, seen := []*Derivation{d}, map[string]bool{d.Name: true}
+	for reached, done := map[string]bool{}, 0; done < len(found); {
+		for _, each := range found[done:] {
+			reached[each.Output] = true
+			for _, s := range each.Stages {
+				reached[s.DeadLetterTopic] = true
+			}
+		}
+		done = len(found)
+		for name, other := range i.derivations.All() {
+			if (reached[other.Topic] || slices.ContainsFunc(other.Inputs, func(in Input) bool { return reached[in.Topic] })) && !seen[name] {
+				found, seen[name] = append(found, other), true
+			}
+		}
+	}
+	return found
 }
 
 func (c DeleteDerivation) apply(next *Image, _ time.Time) (Result, error) {

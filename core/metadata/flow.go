@@ -3,6 +3,7 @@ package metadata
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/wasmill/wasmill/core/flow"
@@ -45,6 +46,15 @@ func topicsOf(i *Image) flowBuilder {
 		}
 	}
 	return b
+}
+
+func (b flowBuilder) topicsWithPrefix(prefix string) (names []string) {
+	for name := range b.image.topics.All() {
+		if strings.HasPrefix(name, prefix) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 func (b flowBuilder) addPipeline(p *Pipeline) {

@@ -193,13 +193,13 @@ func (h History) writersOf(n flow.Node) (all []FormerWriter) {
 
 // othersOf returns the topics that a resource routes records to, or writes dead letters to.
 func (h History) othersOf(n flow.Node) (ids []TopicID) {
-	b := topicsOf(h.Image)
+	b := flowBuilder{Builder: new(flow.Builder), image: h.Image}
 	if p := h.Pipeline(n.Name); p != nil && n.Kind == flow.Pipeline {
 		b.addPipeline(p)
 	} else if d := h.Derivation(n.Name); d != nil && n.Kind == flow.Derivation {
 		b.addDerivation(d)
 	}
-	for _, e := range b.Graph().From(n) {
+	for _, e := range b.Declared(b.topicsWithPrefix) {
 		if t := h.Topic(e.To.Name); t != nil && e.Writes() && e.Kind != flow.Records {
 			ids = append(ids, t.ID)
 		}

@@ -136,6 +136,22 @@ func (s *changeset) compareConnectors() {
 	}
 }
 
+func sorted[V any](steps map[flow.Node]V) []flow.Node {
+	return slices.SortedFunc(maps.Keys(steps), flow.Node.Compare)
+}
+
+// changedAmong returns the changed steps to which some nodes belong, sorted. Comparing a step only with those that the graph
+// connects to it keeps the cost of independent flows linear.
+func (s *changeset) changedAmong(nodes []flow.Node) []flow.Node {
+	found := map[flow.Node]bool{}
+	for _, n := range nodes {
+		if _, changed := s.changes[stepOf(n)]; changed {
+			found[stepOf(n)] = true
+		}
+	}
+	return sorted(found)
+}
+
 // StartsFromEnd reports whether a sink's start position depends on the records that its topic has when it is created.
 func StartsFromEnd(sink *metadata.Connector) bool {
 	return sink.Kind == string(api.KindSink) && startOf(sink) != api.StartEarliest
@@ -154,6 +170,8 @@ func (s *changeset) deletes(n flow.Node) bool {
 
 // isReader reports whether a step has a position in its source.
 func isReader(n flow.Node) bool { return n.Kind == flow.Derivation || n.Kind == flow.Sink }
+
+func isRead(e flow.Edge) bool { return e.Kind == flow.Read }
 
 // tail is the kind of the second half of a repartitioned derivation. The flow graph has only the whole.
 const tail flow.Kind = "tail"
@@ -237,6 +255,11 @@ func (v version) below(follow flow.Filter, step flow.Node) map[flow.Node]bool {
 	}
 	delete(found, step)
 	return found
+}
+
+// feeds reports whether the records of a step reach another step that is wanted.
+func (v version) feeds(step flow.Node, wanted func(flow.Node) bool) bool {
+	return v.graph.Reaches(flow.Carries, func(n flow.Node) bool { return stepOf(n) != step && wanted(stepOf(n)) }, nodesOf(step)...)
 }
 
 // reached returns a step and those that its records reach.

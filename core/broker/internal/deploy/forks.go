@@ -51,12 +51,15 @@ func (s *changeset) addFork(n flow.Node) {
 	}
 }
 
-// nodesOf returns the nodes that belong to a step.
-func nodesOf(step flow.Node) []flow.Node {
-	if step.Kind == flow.Topic {
-		return []flow.Node{step, flow.Pipeline.Named(step.Name)}
+// nodesOf returns the nodes that belong to some steps.
+func nodesOf(steps ...flow.Node) (nodes []flow.Node) {
+	for _, step := range steps {
+		nodes = append(nodes, step)
+		if step.Kind == flow.Topic {
+			nodes = append(nodes, flow.Pipeline.Named(step.Name))
+		}
 	}
-	return []flow.Node{step}
+	return nodes
 }
 
 // above returns a step and those whose records reach it.

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -41,7 +42,9 @@ func (e effect) settings() (all map[string]any) {
 
 func (e effect) equals(other effect) bool {
 	var ours, theirs any
-	_, _ = json.Unmarshal(e.config, &ours), json.Unmarshal(other.config, &theirs) // nil without a configuration
+	if e.plugin == other.plugin && !bytes.Equal(e.config, other.config) {
+		_, _ = json.Unmarshal(e.config, &ours), json.Unmarshal(other.config, &theirs) // nil without a configuration
+	}
 	return e.plugin == other.plugin && e.hash == other.hash && reflect.DeepEqual(ours, theirs) && e.onError == other.onError &&
 		e.decode == other.decode && e.encode == other.encode && slices.Equal(e.tables, other.tables)
 }

@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/flow"
@@ -20,7 +19,7 @@ import (
 
 // checkEarlierMoves drains and refuses the steps that could expose the records of earlier switches.
 func (w *switchover) checkEarlierMoves(ctx context.Context) error {
-	for _, n := range slices.SortedFunc(maps.Keys(w.set.changes), flow.Node.Compare) {
+	for _, n := range sorted(w.set.changes) {
 		if w.allowed(n) {
 			continue
 		}

@@ -89,7 +89,7 @@ func (s *Service) reports(ctx context.Context, steps []flow.Node, goals map[flow
 func (s *Service) ReaderOffsets(ctx context.Context, t *metadata.Topic) (all [][]int64) {
 	image := s.Meta.Image()
 	v := s.versionOf(ctx, image)
-	readers := v.graph.Downstream(func(e flow.Edge) bool { return e.Kind == flow.Read }, flow.Topic.Named(t.Name))
+	readers := v.graph.Downstream(isRead, flow.Topic.Named(t.Name))
 	readers = v.withInputs(slices.DeleteFunc(readers, func(n flow.Node) bool { return !isReader(n) })...)
 	if readers = slices.DeleteFunc(readers, func(n flow.Node) bool { return v.topicOf(n).ID != t.ID }); len(readers) == 0 {
 		return nil

@@ -18,13 +18,7 @@ func (s *changeset) assumeRoutes() {
 	s.after, _ = s.after.withAssumedRoutes(changed, func(flow.Node) bool { return true })
 }
 
-func (s *changeset) changedNodes() (nodes []flow.Node) {
-	for n := range s.changes {
-		nodes = append(nodes, nodesOf(n)...)
-	}
-	slices.SortFunc(nodes, flow.Node.Compare)
-	return nodes
-}
+func (s *changeset) changedNodes() []flow.Node { return nodesOf(sorted(s.changes)...) }
 
 // withAssumedRoutes returns the flow with routes from the selected ones of the changed nodes, and the nodes that got routes.
 func (v version) withAssumedRoutes(changed []flow.Node, selected func(flow.Node) bool) (_ version, routers []flow.Node) {
@@ -65,8 +59,7 @@ func (s *changeset) switchedRoutes() map[string][]string {
 			graph = graph.Assuming(func(n flow.Node) bool { return n == pipeline }, s.after.topicsAbove(s.changedNodes()))
 		}
 		for _, e := range graph.From(pipeline) {
-			to := []flow.Node{e.To}
-			if slices.ContainsFunc(slices.Concat(to, s.before.graph.Downstream(flow.Any, to...), s.after.graph.Downstream(flow.Any, to...)), changed) {
+			if changed(e.To) || s.before.graph.Reaches(flow.Any, changed, e.To) || s.after.graph.Reaches(flow.Any, changed, e.To) {
 				switched[topic] = append(switched[topic], e.To.Name)
 			}
 		}

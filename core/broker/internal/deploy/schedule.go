@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // round is a set of steps of which none feeds another. All are drained, and then all are held.
@@ -35,9 +34,8 @@ func (s *changeset) schedule() (rounds []round) {
 	}
 	steps := maps.Clone(p.drain)
 	maps.Copy(steps, p.hold)
-	sorted := slices.SortedFunc(maps.Keys(steps), flow.Node.Compare)
-	for _, n := range sorted {
-		level := p.level(n, sorted)
+	for _, n := range sorted(steps) {
+		level := p.level(n)
 		for len(rounds) <= level {
 			rounds = append(rounds, round{})
 		}
@@ -58,7 +56,7 @@ func (p *scheduler) choose(n flow.Node, c change) {
 		return
 	}
 	if c.compound || c.exposed || c.grown ||
-		p.anySensitive(p.below(n)) || p.anySensitive(p.after.below(flow.Carries, n)) || p.anySensitive(p.before.viaTables(n)) {
+		p.before.feeds(n, p.sensitive) || p.after.feeds(n, p.sensitive) || slices.ContainsFunc(sorted(p.before.viaTables(n)), p.sensitive) {
 		p.hold[n] = true
 	}
 	if !c.existed {
@@ -68,7 +66,7 @@ func (p *scheduler) choose(n flow.Node, c change) {
 		if paused, _ := p.before.paused(next); !isReader(next) || paused && p.deletes(next) && !p.succeeded(next) {
 			continue
 		}
-		if p.changes[next].existed || p.anySensitive(p.below(next)) || p.feedsNewReader(next) {
+		if p.changes[next].existed || p.before.feeds(next, p.sensitive) || p.after.feeds(next, p.startsFromEnd) {
 			p.drain[next] = true
 		}
 	}
@@ -76,36 +74,19 @@ func (p *scheduler) choose(n flow.Node, c change) {
 
 // succeeded reports whether a changed or new step may take over the records of a deleted one, but not its backlog.
 func (p *scheduler) succeeded(deleted flow.Node) bool {
-	sources := p.before.topicsOf(deleted)
-	wasRead := func(t *metadata.Topic) bool {
-		return slices.ContainsFunc(sources, func(source *metadata.Topic) bool { return source.ID == t.ID })
+	var sources []flow.Node
+	for _, t := range p.before.topicsOf(deleted) {
+		sources = append(sources, flow.Topic.Named(t.Name))
 	}
-	for n, c := range p.changes {
-		if isReader(n) && slices.ContainsFunc(p.after.topicsOf(n), wasRead) && !c.tuned && !c.fromPast {
-			return true
-		}
-	}
-	return false
+	return p.after.graph.Reaches(isRead, func(n flow.Node) bool {
+		c, changed := p.changes[n]
+		return changed && isReader(n) && !c.tuned && !c.fromPast
+	}, sources...)
 }
 
-func (p *scheduler) anySensitive(steps map[flow.Node]bool) bool {
-	for n := range steps {
-		if p.changes[n].sensitive() {
-			return true
-		}
-	}
-	return false
-}
+func (p *scheduler) sensitive(n flow.Node) bool { return p.changes[n].sensitive() }
 
-// feedsNewReader reports whether a step's records reach a new step that starts at the end of its source.
-func (p *scheduler) feedsNewReader(n flow.Node) bool {
-	for next := range p.after.below(flow.Carries, n) {
-		if p.changes[next].fromEnd {
-			return true
-		}
-	}
-	return false
-}
+func (p *scheduler) startsFromEnd(n flow.Node) bool { return p.changes[n].fromEnd }
 
 func (p *scheduler) below(n flow.Node) map[flow.Node]bool {
 	if p.reach[n] == nil {
@@ -115,22 +96,26 @@ func (p *scheduler) below(n flow.Node) map[flow.Node]bool {
 }
 
 // level returns the number of rounds before that of n.
-func (p *scheduler) level(n flow.Node, all []flow.Node) int {
+func (p *scheduler) level(n flow.Node) int {
 	if level, known := p.levels[n]; known {
 		return level
 	}
 	p.levels[n] = 0 // it ends a cycle
 	level := 0
-	for _, other := range all {
-		if other != n && p.precedes(other, n) {
-			level = max(level, p.level(other, all)+1)
+	related := p.before.above(n)
+	if p.hold[n] {
+		maps.Copy(related, p.before.viaTables(n))
+	}
+	for _, other := range sorted(related) {
+		if other != n && (p.drain[other] || p.hold[other]) && p.precedes(other, n) {
+			level = max(level, p.level(other)+1)
 		}
 	}
 	p.levels[n] = level
 	return level
 }
 
-// precedes reports whether a must be drained and held before b.
+// precedes reports whether a must be drained and held before b. a is above b, or reads a table that b fills.
 func (p *scheduler) precedes(a, b flow.Node) bool {
 	forward, backward := p.below(a)[b], p.below(b)[a]
 	if forward && backward { // the routes that a module may take close a cycle, so the more certain edges decide
@@ -143,5 +128,5 @@ func (p *scheduler) precedes(a, b flow.Node) bool {
 		return false
 	}
 	// A join waits for the derivations and links that fill its tables, so those run until it has drained.
-	return forward || !backward && p.drain[a] && p.hold[b] && p.before.viaTables(b)[a]
+	return forward || !backward && p.drain[a]
 }

@@ -27,13 +27,12 @@ type exposure struct {
 // findExposures also has their writers held, so that an empty topic stays empty. assumed means that the flows have
 // assumed routes, which lead nearly everywhere. Only a reader that evidently ceases to hide something then counts.
 func (s *changeset) findExposures(assumed bool) {
-	steps := slices.SortedFunc(maps.Keys(s.changes), flow.Node.Compare)
-	for _, n := range steps {
-		w := s.rewriteOf(n, steps)
+	for _, n := range sorted(s.changes) {
+		w := s.rewriteOf(n)
 		if w == nil {
 			continue
 		}
-		for _, reader := range steps {
+		for _, reader := range w.readers() {
 			if e := w.exposureAt(reader); e.risk != "" && (!assumed || e.evident) {
 				e.reader, e.writer, e.topics = reader, n, w.topicsAbove(reader)
 				c := s.changes[n]
@@ -53,8 +52,8 @@ type rewrite struct {
 	written, viaTables map[flow.Node]bool
 }
 
-// rewriteOf returns nil for a step that writes the same records as before. steps are all changed steps.
-func (s *changeset) rewriteOf(n flow.Node, steps []flow.Node) *rewrite {
+// rewriteOf returns nil for a step that writes the same records as before.
+func (s *changeset) rewriteOf(n flow.Node) *rewrite {
 	if !s.changes[n].existed || n.Kind == flow.View {
 		return nil
 	}
@@ -63,9 +62,8 @@ func (s *changeset) rewriteOf(n flow.Node, steps []flow.Node) *rewrite {
 	if n.Kind == flow.Topic && s.extendsToAllWrites(n) {
 		w.old = nil // some stored records have not passed the pipeline
 	}
-	for _, other := range steps { // new derivations take the place of a deleted one
-		if s.deletes(n) && other.Kind == flow.Derivation && !s.changes[other].existed && w.writesAny(s.after.below(flow.Carries, other)) &&
-			!w.replacesAnother(other, steps) {
+	if s.deletes(n) {
+		for _, other := range w.successors() {
 			w.now = append(w.now, s.after.effects(other)...)
 		}
 	}
@@ -76,19 +74,29 @@ func (s *changeset) rewriteOf(n flow.Node, steps []flow.Node) *rewrite {
 	return w
 }
 
+// successors returns the new derivations that take the place of the deleted w.step.
+func (w *rewrite) successors() []flow.Node {
+	above := w.after.graph.Upstream(flow.Carries, nodesOf(sorted(w.written)...)...)
+	return slices.DeleteFunc(w.changedAmong(above), func(n flow.Node) bool {
+		return n.Kind != flow.Derivation || w.changes[n].existed || w.replacesAnother(n)
+	})
+}
+
 // replacesAnother reports whether a new derivation has the source and output of a deleted one, but not those of w.step. It is
 // then compared with that one.
-func (w *rewrite) replacesAnother(added flow.Node, steps []flow.Node) bool {
+func (w *rewrite) replacesAnother(added flow.Node) bool {
 	d := w.after.Derivation(added.Name)
 	replaces := func(n flow.Node) bool {
 		old := w.before.Derivation(n.Name)
 		return n.Kind == flow.Derivation && w.deletes(n) && slices.Equal(old.Sources(), d.Sources()) && old.Output == d.Output
 	}
-	return !replaces(w.step) && slices.ContainsFunc(steps, replaces)
+	return !replaces(w.step) && slices.ContainsFunc(w.before.graph.Writers(d.Output), func(e flow.Edge) bool { return replaces(e.From) })
 }
 
-func (w *rewrite) writesAny(steps map[flow.Node]bool) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Keys(steps)), func(n flow.Node) bool { return w.written[n] })
+// readers returns the changed steps that may use the old records in the new flow.
+func (w *rewrite) readers() []flow.Node {
+	direct := w.after.graph.Downstream(isRead, sorted(w.written)...)
+	return w.changedAmong(slices.AppendSeq(direct, maps.Keys(w.viaTables)))
 }
 
 // extendsToAllWrites reports whether a topic's pipeline begins to apply to all writes.
@@ -108,10 +116,13 @@ func (w *rewrite) exposureAt(reader flow.Node) exposure {
 	if reader == w.step || source == nil && reader.Kind != flow.Topic {
 		return exposure{}
 	}
-	old, now := w.before.effects(reader), w.after.effects(reader)
 	// A sink on a view gets no more than the view shows.
 	written := slices.ContainsFunc(w.after.topicsOf(reader), func(t *metadata.Topic) bool { return w.written[flow.Topic.Named(t.Name)] })
 	direct := written && (reader.Kind == flow.View || c.fromPast && !w.after.readsView(reader))
+	if !direct && !w.viaTables[reader] {
+		return exposure{}
+	}
+	old, now := w.before.effects(reader), w.after.effects(reader)
 	hiders, relevant := concealers, func(e effect) bool { return len(e.tables) > 0 }
 	if direct {
 		hiders, relevant = slices.Concat(concealers, filters), func(e effect) bool { return !slices.Contains(redactors, e.plugin) }
@@ -129,12 +140,12 @@ func (w *rewrite) exposureAt(reader flow.Node) exposure {
 	}
 	moved := w.movedTo(old, now)
 	gained := w.now.hiddenBeyond(w.old, concealers, effect.selectsWithin)
-	switch stored := direct || w.viaTables[reader]; {
-	case stored && lost != "":
+	switch {
+	case lost != "":
 		return exposure{risk: exposing(lost), evident: evident}
 	case direct && moved != "":
 		return exposure{risk: "would repeat the stage " + moved}
-	case stored && (!c.existed || !old.those(relevant).equal(now.those(relevant)) || reader.Kind == flow.View && w.before.topicOf(reader).ID != source.ID):
+	case !c.existed || !old.those(relevant).equal(now.those(relevant)) || reader.Kind == flow.View && w.before.topicOf(reader).ID != source.ID:
 		if direct { // the reader may hide the same
 			gained = w.now.hiddenBeyond(slices.Concat(w.old, now), concealers, effect.selectsWithin)
 		}

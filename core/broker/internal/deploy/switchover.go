@@ -50,6 +50,7 @@ type switchover struct {
 	token  uint64 // metadata.Deployment.Attempt; 0 without holds
 
 	goals     map[flow.Node][]int64 // the offsets that draining steps must reach
+	drained   map[flow.Node]bool    // the steps that the rounds drain
 	abandoned map[flow.Node]bool    // steps of AllowMixed that have failed to drain
 }
 
@@ -102,8 +103,11 @@ func (w *switchover) run(ctx context.Context) (err error) {
 	if err := w.Changes.Refuse(ctx, command); err != nil {
 		return err // the proposal would repeat the check, but only after the holds
 	}
-	w.rounds = w.set.schedule()
+	w.rounds, w.drained = w.set.schedule(), map[flow.Node]bool{}
 	for _, r := range w.rounds { // a backlog must not extend the holds
+		for _, n := range r.drain {
+			w.drained[n] = true
+		}
 		if err := w.drain(ctx, r.drain); err != nil {
 			return err
 		}

@@ -27,11 +27,7 @@ func (w *switchover) awaitTransactions(ctx context.Context, steps []flow.Node) e
 
 // drainsBelow reports whether a step that must be drained reads a topic itself.
 func (w *switchover) drainsBelow(topic flow.Node) bool {
-	return slices.ContainsFunc(w.rounds, func(r round) bool {
-		return slices.ContainsFunc(w.set.before.withInputs(r.drain...), func(n flow.Node) bool {
-			return !w.allowed(n) && w.set.before.topicOf(n).Name == topic.Name
-		})
-	})
+	return w.set.before.graph.Reaches(isRead, func(n flow.Node) bool { return w.drained[n] && !w.allowed(n) }, topic)
 }
 
 // hasOpenTransactions reports false if that is unknown. The drain that follows does not depend on it.

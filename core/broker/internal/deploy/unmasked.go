@@ -21,9 +21,8 @@ import (
 // findGuards also has the writers held, so that the ends are exact.
 func (s *changeset) findGuards() {
 	s.guards = map[string][]metadata.Guard{}
-	steps := slices.SortedFunc(maps.Keys(s.changes), flow.Node.Compare)
-	for _, n := range steps {
-		w := s.rewriteOf(n, steps)
+	for _, n := range sorted(s.changes) {
+		w := s.rewriteOf(n)
 		if w == nil || w.now.onlyReveals(w.old) {
 			continue
 		}
@@ -148,8 +147,7 @@ func (w *switchover) laggingTopics(ctx context.Context) map[flow.Node]bool {
 		if !isReader(n) || lagging[n] || !slices.ContainsFunc(before.topicsOf(n), guarded) {
 			continue
 		}
-		drained := slices.ContainsFunc(w.rounds, func(r round) bool { return slices.Contains(r.drain, n) })
-		if !drained && w.drain(ctx, []flow.Node{n}) != nil || slices.ContainsFunc(before.withInputs(n), w.skips) {
+		if !w.drained[n] && w.drain(ctx, []flow.Node{n}) != nil || slices.ContainsFunc(before.withInputs(n), w.skips) {
 			maps.Copy(lagging, before.reached(n))
 		}
 	}
@@ -172,7 +170,7 @@ func (s *Service) CheckStart(ctx context.Context, image *metadata.Image, derivat
 
 // checkNewDerivations is CheckStart for a switch.
 func (w *switchover) checkNewDerivations(ctx context.Context) error {
-	for _, n := range slices.SortedFunc(maps.Keys(w.set.changes), flow.Node.Compare) {
+	for _, n := range sorted(w.set.changes) {
 		if n.Kind != flow.Derivation || !w.set.changes[n].fromPast || w.allowed(n) {
 			continue
 		}

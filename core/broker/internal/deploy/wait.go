@@ -139,9 +139,12 @@ func (w *switchover) allowed(n flow.Node) bool { return slices.Contains(w.AllowM
 // skips reports whether the switch does not wait for a step. One that may be allowed only because of stored records or
 // state is still drained if that is possible.
 func (w *switchover) skips(n flow.Node) bool {
+	if !w.allowed(n) {
+		return false
+	}
 	stored := slices.ContainsFunc(w.set.exposures, func(e exposure) bool { return e.reader == stepOf(n) }) ||
 		slices.ContainsFunc(w.set.kept, func(k keptState) bool { return k.derivation == stepOf(n) || k.cause == stepOf(n) })
-	return w.allowed(n) && (w.abandoned[n] || !stored)
+	return w.abandoned[n] || !stored
 }
 
 // blocked returns the refusal of a switch because of one step. cause can quote a record.

@@ -100,7 +100,9 @@ func (s *changeset) surroundings(n flow.Node, old, now int) surroundings {
 		earlier: []revision{{n, was[:old], is[:now]}},
 		later:   []revision{{n, was[old+1:], is[now+1:]}},
 	}
-	for _, step := range slices.SortedFunc(maps.Keys(s.changes), flow.Node.Compare) {
+	above := slices.Concat(s.before.graph.Upstream(flow.Carries, n), s.after.graph.Upstream(flow.Carries, n))
+	wasBelow, isBelow := s.before.graph.Downstream(flow.Carries, n), s.after.graph.Downstream(flow.Carries, n)
+	for _, step := range s.changedAmong(slices.Concat(above, wasBelow, isBelow)) {
 		if step.Kind == flow.Topic {
 			step.Kind = flow.Pipeline
 		} else if step == n || !s.changes[step].existed || s.deletes(step) && !s.replaces(step) {
@@ -110,10 +112,10 @@ func (s *changeset) surroundings(n flow.Node, old, now int) surroundings {
 		if step.Kind == flow.Pipeline && s.extendsToAllWrites(step) && r.old.equal(r.now) {
 			continue // the records miss no stage of either flow
 		}
-		if s.before.leads(step, n) || s.after.leads(step, n) {
+		if slices.Contains(above, step) {
 			around.earlier = append(around.earlier, r)
 		}
-		if before, after := s.before.leads(n, step), s.after.leads(n, step); before || after {
+		if before, after := slices.Contains(wasBelow, step), slices.Contains(isBelow, step); before || after {
 			around.later = append(around.later, r.onlyIf(before, after))
 		}
 	}
@@ -131,13 +133,11 @@ func (r revision) onlyIf(old, now bool) revision {
 	return r
 }
 
-func (v version) leads(from, to flow.Node) bool { return v.graph.Path(flow.Carries, from, to) != nil }
-
 // replaces reports whether a new derivation writes to the output of a deleted one.
 func (s *changeset) replaces(deleted flow.Node) bool {
 	old := s.before.Derivation(deleted.Name)
-	return deleted.Kind == flow.Derivation && slices.ContainsFunc(s.after.Derivations(), func(d *metadata.Derivation) bool {
-		return d.Output == old.Output && s.before.Derivation(d.Name) == nil
+	return deleted.Kind == flow.Derivation && slices.ContainsFunc(s.after.graph.Writers(old.Output), func(e flow.Edge) bool {
+		return e.Kind == flow.Records && e.From.Kind == flow.Derivation && s.before.Derivation(e.From.Name) == nil
 	})
 }
 
