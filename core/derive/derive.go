@@ -39,6 +39,8 @@ type Destination interface {
 // Source is a partition that is followed. There is a replica of it on this broker: its task rests while another one leads.
 type Source interface {
 	Destination // for the saved position
+	// ReplicatedPosition is Position as far as this broker's replica knows it.
+	ReplicatedPosition(origin string) (partition.Position, bool)
 	// Leads reports whether this broker leads it.
 	Leads() bool
 	// Fence is the leadership under which what is derived from it is written.

@@ -110,6 +110,13 @@ func (p *fakePartition) Position(_ context.Context, origin string) (partition.Po
 	return at, ok, nil
 }
 
+func (p *fakePartition) ReplicatedPosition(origin string) (partition.Position, bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	at, ok := p.positions[origin]
+	return at, ok
+}
+
 func (p *fakePartition) Fence() (partition.Fence, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -230,3 +230,22 @@ func TestReplacedLeaderDerivesNothing(t *testing.T) {
 	wantValues(t, "derived/0", c.at("derived", 0).values(t))
 	wantValues(t, "derived/1", c.at("derived", 1).values(t), "k moving")
 }
+
+// A follower, or a leader that has not resumed yet, must not report the whole source as lag.
+func TestProgressBeforeResumingIsTheSavedPosition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(map[string]int{"source": 1, "derived": 1})
+		m, _ := manage(t, c)
+		source := c.at("source", 0)
+		source.produce(t, recordtest.Values("k0", "k1", "k2")...)
+		source.set(func() {
+			source.positions[origin] = partition.OffsetPosition(origin, 2)
+			source.noAnswer = errcode.New(errcode.NotLeaderOrFollower, "led elsewhere")
+		})
+		m.Reconcile(t.Context(), []Spec{c.spec(1, metadata.StartEarliest, commands)})
+		synctest.Wait()
+		if p, err := m.Progress(7); err != nil || p[0].NextOffset != 2 || p[0].Lag != 1 {
+			t.Errorf("got %+v, %v; want the offset 2 and a lag of 1", p, err)
+		}
+	})
+}

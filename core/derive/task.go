@@ -107,6 +107,9 @@ func (t *task) settle(reached int64) {
 
 func (t *task) progress() Progress {
 	next := t.next.Load()
+	if saved, ok := t.source.ReplicatedPosition(t.origin); ok { // next is outdated until the task has resumed
+		next = max(next, saved.Next)
+	}
 	p := Progress{
 		Partition: t.number, NextOffset: next, Lag: t.source.Bounds().HighWatermark - next,
 		Led: t.source.Leads(), First: t.versions.first.Load(), Last: t.versions.last.Load(),

@@ -277,6 +277,11 @@ func (p *Partition) Position(_ context.Context, origin string) (Position, bool, 
 	return saved, ok, nil
 }
 
+// ReplicatedPosition is Position as far as this replica has applied the log. It needs no leadership.
+func (p *Partition) ReplicatedPosition(origin string) (Position, bool) {
+	return p.machine.position(origin)
+}
+
 // Reconfigure takes over a changed topic configuration: the segment size at the next roll, all else at once. Not safe for concurrent use with itself.
 func (p *Partition) Reconfigure(c Config) error {
 	if old := p.config.Swap(&c); *old == c || p.life.now() != serving {
