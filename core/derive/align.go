@@ -44,11 +44,11 @@ func aligns(step *metadata.Derivation, by *transform.Partitioning) bool {
 	return len(step.Inputs) > 0 && by.Shuffles() && by.UsesTime
 }
 
-// applies also accepts the head of one input, if its windows cannot close before the slowest partition has caught up. A source
-// that derivations fill has no such partition: its watermark is theirs.
+// applies also accepts the head of one input, if its windows cannot close before the slowest partition has caught up. In a source
+// that derivations fill, only a task that has read ahead knows its time.
 func (*alignment) applies(ctx context.Context, t *task) bool {
 	by := t.pipeline.Partitioning()
-	return aligns(t.meta, by) || by.Shuffles() && by.OnlyClosedWindows && !t.ticker.writers(ctx, t).Fed
+	return aligns(t.meta, by) || by.Shuffles() && by.OnlyClosedWindows && (t.gate.lookahead.bound(t) > 0 || !t.ticker.writers(ctx, t).Fed)
 }
 
 // longestDelay grows with the number of partitions, because each waiting task looks at all of them. source may be nil.
@@ -71,7 +71,7 @@ func (a *alignment) admits(ctx context.Context, t *task, until time.Time) (open 
 	if a.since.IsZero() {
 		a.since = time.Now()
 	}
-	reached := streamtime.Report{Lane: t.lane.Lane, StreamTime: t.gate.lookahead.bound(t)}.HeadTime()
+	reached := streamtime.Report{Lane: t.lane.Lane, Bound: t.gate.lookahead.bound(t)}.HeadTime()
 	a.goal = min(a.goal, reached) // reading ahead may have found older records
 	delays := backoff.New(time.Millisecond, longestDelay(t.Loader.Image().Topic(t.meta.Topic)))
 	for a.goal != streamtime.Unknown {

@@ -168,7 +168,7 @@ func (s *stretch) isFed() bool {
 
 // publish makes the lane and the stream time as of the task's position available to report.
 func (t *task) publish() {
-	r := streamtime.Report{Partition: t.number, Next: t.next.Load(), Lane: t.lane.Lane, StreamTime: t.gate.lookahead.bound(t)}
+	r := streamtime.Report{Partition: t.number, Next: t.next.Load(), Lane: t.lane.Lane, Bound: t.gate.lookahead.outputBound(t)}
 	for _, stage := range t.stages() {
 		if at := stage.Time(); at > 0 && (r.StreamTime == 0 || at < r.StreamTime) {
 			r.StreamTime = at

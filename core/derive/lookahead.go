@@ -3,16 +3,19 @@ package derive
 import (
 	"context"
 	"math"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	flowgraph "github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
 	"github.com/wasmill/wasmill/core/transform"
 )
 
-// lookahead gives a head of several inputs a watermark within its backlog. A source that derivations fill is not in time order,
-// and their watermark holds only at its end, so the tail would store the whole backlog. The task therefore reads the timestamps
-// of the backlog first.
+// lookahead gives a task a watermark within its backlog. A source that derivations fill is not in time order, and their watermark
+// holds only at its end, so a window or join at or behind the task would store the whole backlog. The task therefore reads the
+// timestamps of the backlog first.
 type lookahead struct {
 	reading atomic.Bool // the task waits for the reader
 	reader  backlogReader
@@ -23,6 +26,8 @@ type lookahead struct {
 	pending, beyond int64
 	// minima covers the records from the task's position to the reader's. Its timestamps and ends increase.
 	minima []minimum
+
+	leastState int64 // the smallest size of the state since advanceStages last moved stream time
 }
 
 // minimum is the least timestamp of the records from the previous minimum on. One of them is before the offset end.
@@ -37,7 +42,7 @@ func (l *lookahead) reset() {
 // admits returns false, after a bounded time, until the task has read ahead. next is the offset after its fetch. cause is set if a
 // user should know about the wait.
 func (l *lookahead) admits(ctx context.Context, t *task, next int64, until time.Time) (open bool, cause string, err error) {
-	if l.retimed != retimes(t.pipeline, t.lane.Lane) {
+	if l.retimed != previews(t) {
 		l.reset()
 		l.retimed = !l.retimed
 	}
@@ -70,12 +75,22 @@ func (l *lookahead) begin(ctx context.Context, t *task) bool {
 	} else if l.minima[0].at < l.beyond {
 		return false
 	}
+	if !aligns(t.meta, t.pipeline.Partitioning()) && !reachesStreamTime(ctx, t) {
+		return false
+	}
 	writers := t.ticker.writers(ctx, t)
 	if !writers.Fed || l.retimed && writers.Stalled { // their watermark says nothing about the new timestamps of their backlog
 		return false
 	}
 	l.reader.end, l.pending, l.begunAt = writers.End, writers.Time, time.Now()
 	return true
+}
+
+// reachesStreamTime reports whether the derivation of a task, or one behind it, may use stream time.
+func reachesStreamTime(ctx context.Context, t *task) bool {
+	image := t.Loader.Image()
+	placement := transform.Placement{Loader: t.Loader, Image: image, Graph: flows.Of(image)}
+	return placement.ReachesStreamTime(ctx, flowgraph.Derivation.Named(t.meta.Name))
 }
 
 // writers describes the writers of the task's source.
@@ -89,7 +104,7 @@ func (k *ticker) writers(ctx context.Context, t *task) streamtime.Origin {
 
 // peek gives a source in time order the time of its next records. A task that waits for other partitions needs it.
 func (l *lookahead) peek(ctx context.Context, t *task, until time.Time) (err error) {
-	if l.dropBefore(t.next.Load()); len(l.minima) > 0 || !l.applies(t) {
+	if l.dropBefore(t.next.Load()); len(l.minima) > 0 || !l.applies(t) || !aligns(t.meta, t.pipeline.Partitioning()) {
 		return nil
 	}
 	if writers := t.ticker.writers(ctx, t); !writers.Fed {
@@ -107,12 +122,14 @@ func retimes(p *transform.Pipeline, lane streamtime.Lane) bool {
 	return p.TimeTraits().SetsTimestamps || lane.Shifted
 }
 
-// applies reports whether the reader finds the timestamps of the head's outputs. Only the first output of a user's module shows
-// whether it sets them.
+// previews reports whether the reader needs the timestamps of outputs. Stateful stages cannot run ahead of their task.
+func previews(t *task) bool { return !t.stateful() && retimes(t.pipeline, t.lane.Lane) }
+
+// applies reports whether the reader finds the timestamps that bound describes. Only the first output of a user's module shows
+// whether it sets them. A tail needs no reader, because backpressure limits its backlog.
 func (l *lookahead) applies(t *task) bool {
-	by := t.pipeline.Partitioning()
-	undecided := !l.retimed && by.OwnModule && t.lane.Output == streamtime.Unknown
-	return aligns(t.meta, by) && l.retimed == retimes(t.pipeline, t.lane.Lane) && !undecided
+	undecided := !l.retimed && !t.stateful() && t.pipeline.Partitioning().OwnModule && t.lane.Output == streamtime.Unknown
+	return !t.meta.IsTail() && l.retimed == previews(t) && !undecided
 }
 
 func (l *lookahead) read(ctx context.Context, t *task, until time.Time) (done bool, err error) {
@@ -151,7 +168,7 @@ func (l *lookahead) dropBefore(offset int64) {
 	}
 }
 
-// bound returns the least timestamp that the task can still write, or 0 if it is not known.
+// bound returns the least timestamp that the task can still write or, with state, read. It returns 0 if that is not known.
 func (l *lookahead) bound(t *task) int64 {
 	if l.dropBefore(t.next.Load()); len(l.minima) == 0 || !l.applies(t) {
 		return 0
@@ -164,4 +181,37 @@ func (l *lookahead) bound(t *task) int64 {
 		return at
 	}
 	return 0
+}
+
+// outputBound returns streamtime.Report.Bound.
+func (l *lookahead) outputBound(t *task) int64 {
+	at := l.bound(t)
+	switch {
+	case at == 0 || t.plan.Version != t.meta.Version:
+		return 0
+	case !t.stateful():
+		return at
+	case t.lane.Output != streamtime.Unknown && !retimes(t.pipeline, t.lane.Lane) && !slices.ContainsFunc(t.stages(), hasTimer):
+		return at // the stages pass or drop each record
+	}
+	return max(min(at, t.pipeline.OutputBound(t.table)), 0)
+}
+
+// advanceStages moves held stream time to the bound, and reports whether it has. No tick records that, so the caller must save
+// the state before it derives another record: a repetition would otherwise close windows at other records.
+func (l *lookahead) advanceStages(t *task) bool {
+	at := l.bound(t)
+	if at == 0 || t.table == nil || !t.plan.Held || t.plan.Version != t.meta.Version {
+		return false
+	}
+	if t.finishing() || t.unknown != nil || t.next.Load() <= t.local.Load().Position { // no checkpoint can precede the next results
+		return false
+	}
+	size := t.table.Usage().Bytes
+	l.leastState = min(l.leastState, size)
+	if size-l.leastState < min(watchGrowth, t.State.MaxBytes/4) && time.Since(t.savedAt) < saveInterval(t.table) {
+		return false
+	}
+	l.leastState = size
+	return t.pipeline.Advance(t.table, at, t.present())
 }

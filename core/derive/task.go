@@ -211,6 +211,11 @@ func (t *task) attempt(ctx context.Context) error {
 			t.saveFinished(ctx)
 			return err
 		}
+		if t.gate.lookahead.advanceStages(t) {
+			if err := t.saveAndTrim(ctx); err != nil {
+				return err
+			}
+		}
 		t.publish()
 		if !moved && !t.moreArrives(ctx) || time.Since(t.savedAt) > saveInterval(t.table) || t.stateFull() || t.answerLog.bytes > maxAnswerLogBytes {
 			if err := t.saveAndTrim(ctx); err != nil {

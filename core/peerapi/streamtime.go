@@ -44,7 +44,7 @@ func (m *ReportedTimers) code(c *coder) {
 	}
 }
 
-// ReportedClocks is ReportedTimers with the clock of each partition.
+// ReportedClocks is ReportedTimers with the clock and the bound of each partition.
 type ReportedClocks struct{ ReportedTimers }
 
 func (m *ReportedClocks) code(c *coder) {
@@ -53,5 +53,6 @@ func (m *ReportedClocks) code(c *coder) {
 		clock := int32(m.Partitions[i].Lane.Clock)
 		integer(c, &clock)
 		m.Partitions[i].Lane.Clock = streamtime.Clock(clock)
+		c.int64(&m.Partitions[i].Bound)
 	}
 }

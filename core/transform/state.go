@@ -23,3 +23,8 @@ func (p *Pipeline) OutputBound(table *state.Table) int64 {
 
 // Fires is pipeline.Pipeline.Fires, for a pipeline that has StateNames.
 func (p *Pipeline) Fires(table *state.Table, tick state.Tick) bool { return p.run.Fires(table, tick) }
+
+// Advance is pipeline.Pipeline.Advance.
+func (p *Pipeline) Advance(table *state.Table, watermark, present int64) bool {
+	return p.run != nil && p.run.Advance(table, watermark, present)
+}

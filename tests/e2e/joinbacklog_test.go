@@ -173,7 +173,9 @@ func TestJoinWithoutAlignmentIsCaught(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds a broker; make test-full runs it")
 	}
-	binary := harness.Variant(t, harness.Change{File: "core/derive/align.go", Old: "return len(step.Inputs) > 0", New: "return len(step.Inputs) < 0"})
+	binary := harness.CombinedVariant(t,
+		harness.Change{File: "core/derive/align.go", Old: "return len(step.Inputs) > 0", New: "return len(step.Inputs) < 0"},
+		harness.Change{File: "core/derive/lookahead.go", Old: " && !reachesStreamTime(ctx, t) {", New: " {"})
 	for name, start := range backlogs {
 		if name != unequalInputs { // its lead depends on the speed of the inputs
 			t.Run(name, func(t *testing.T) { wantText(t, runBacklog(t, binary, start).PauseReason, "--max-state-bytes") })

@@ -102,3 +102,25 @@ func (p *Pipeline) Fires(table *state.Table, tick state.Tick) (fires bool) {
 	})
 	return fires
 }
+
+// Advance moves the stream time of held stages towards a bound of the source's timestamps, and reports whether any has moved. The
+// timers that become due fire after the next record. A stage does not pass the records that it has seen, because an idle tick
+// counts from those.
+func (p *Pipeline) Advance(table *state.Table, watermark, present int64) (moved bool) {
+	for _, s := range p.stages {
+		if !s.stateful || s.leaders != nil {
+			continue
+		}
+		st := table.Stage(s.stateName)
+		if to := st.Target(state.Tick{Watermark: min(watermark, st.Reached(present)), Stalled: true}); to > st.Time() {
+			st.Advance(to)
+			st.Flush()
+			moved = true
+		}
+		if next := st.NextTimer(); next <= st.Time() { // its outputs must not be late in later stages
+			watermark = min(watermark, next-st.Delay()-1)
+		}
+	}
+	table.Commit()
+	return moved
+}

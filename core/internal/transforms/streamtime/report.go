@@ -52,16 +52,17 @@ type Report struct {
 	Timer     Timer         // the earliest of its stages, as of Next
 	Stalled   string        // why the task or its link does not keep up, such as "paused"; empty if they do
 
-	// StreamTime is that of its own stateful stages, or 0. A head of several inputs has none: it gives the least timestamp that it
-	// can still write, if it has read ahead.
-	StreamTime int64
+	// Bound is the least timestamp that it can still write, if it has read ahead in its backlog, and otherwise 0.
+	Bound int64
+
+	StreamTime int64  // of its own stateful stages, or 0
 	WaitingFor string // what their next timer waits for
 }
 
 // HeadTime returns the event time that a head has reached.
 func (r Report) HeadTime() int64 {
-	if r.StreamTime > 0 {
-		return r.StreamTime
+	if r.Bound > 0 {
+		return r.Bound
 	}
 	return r.Lane.Reached()
 }

@@ -268,8 +268,8 @@ func (t *Tracker) sampleLocked(ctx context.Context, of Upstream, u *tracked) Wat
 		default:
 			lane = ownLane(of, r)
 		}
-		if of.OneOfMany && r.StreamTime > 0 {
-			lane.Time = max(lane.Time, r.StreamTime)
+		if r.Bound > 0 {
+			lane.Time = max(lane.Time, r.Bound)
 		}
 		u.inputs = append(u.inputs, t.input(of, r, lane, writers))
 		timer := r.Timer
