@@ -126,7 +126,6 @@ func fillIn(v reflect.Value) {
 		}
 		if out, ok := v.Addr().Interface().(*DryRunOutput); ok {
 			out.Record.Partition = nil // hidden by the output's own
-			out.JSONRecord = out.Record
 		}
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
