@@ -871,7 +871,7 @@ export interface DerivationChange {
   allow_mixed?: boolean;
   /** Also restart if that deletes state which the source's records may not rebuild. */
   allow_data_loss?: boolean;
-  /** Also restart if a stateful derivation or a sink would get the output a second time. */
+  /** Also restart if a stateful derivation, sink or queue would get the output a second time. */
   allow_duplicates?: boolean;
   skip?: RecordSkip;
 }

@@ -1,1 +1,0 @@
-import{u as t,j as a}from"./index-CBS0SwRK.js";import{N as r}from"./TopicInput-M7Cf21U3.js";function o(s){const{data:e}=t("/subjects",{refresh:!1});return a.jsx(r,{...s,spellCheck:!1,names:e??[]})}export{o as S};

@@ -1,1 +1,0 @@
-import{a3 as o,a4 as r}from"./index-CBS0SwRK.js";function u(t){const e=o()[t]??"",{base:a}=r(),s=location.pathname.slice(a.length).split("/");try{return decodeURIComponent(s.find(n=>decodeURI(n)===e)??e)}catch{return e}}export{u};
