@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	client "github.com/wasmill/wasmill/sdk/client/go"
@@ -22,8 +23,9 @@ func newWindowBacklog(t *testing.T, partitions int32) windowBacklog {
 
 func (w windowBacklog) fill() {
 	events, _ := backlogOf(backlogPairs, 0)
+	pad := strings.Repeat(backlogPad, int(w.partitions)) // the limit applies to each partition
 	for n := range events {
-		events[n].partition = int32(n) % w.partitions
+		events[n].partition, events[n].value = int32(n)%w.partitions, strings.Replace(events[n].value, backlogPad, pad, 1)
 	}
 	w.send("raw", events...)
 	for partition := range w.partitions {
