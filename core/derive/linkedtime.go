@@ -33,9 +33,7 @@ func (t linkedTime) admitsUnmarked(ctx context.Context, source *metadata.Topic) 
 	if !t.unstoredFed(source, t.number) {
 		return true, nil
 	}
-	image := t.Loader.Image()
-	placement := transform.Placement{Loader: t.Loader, Image: image, Graph: flows.Of(image)}
-	if !placement.ReachesStreamTime(ctx, flowgraph.Derivation.Named(t.meta.Name)) {
+	if !t.reachesStreamTime(ctx, t.meta.Name) {
 		return true, nil
 	}
 	err := t.Flow.StoreFed(ctx, source)
@@ -44,6 +42,13 @@ func (t linkedTime) admitsUnmarked(ctx context.Context, source *metadata.Topic) 
 			"format version %d; upgrade all brokers and finalize the upgrade", source.Name, metadata.FlowVersion)
 	}
 	return false, err
+}
+
+// reachesStreamTime reports whether a derivation, or one behind it, may use stream time.
+func (o *Options) reachesStreamTime(ctx context.Context, derivation string) bool {
+	image := o.Loader.Image()
+	placement := transform.Placement{Loader: o.Loader, Image: image, Graph: flows.Of(image)}
+	return placement.ReachesStreamTime(ctx, flowgraph.Derivation.Named(derivation))
 }
 
 // mayRepartition is false for a module of the user with state from an earlier release, which may contain offsets of the source.

@@ -7,8 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	flowgraph "github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
 	"github.com/wasmill/wasmill/core/transform"
 )
@@ -42,7 +40,7 @@ func (l *lookahead) reset() {
 // admits returns false, after a bounded time, until the task has read ahead. next is the offset after its fetch. cause is set if a
 // user should know about the wait.
 func (l *lookahead) admits(ctx context.Context, t *task, next int64, until time.Time) (open bool, cause string, err error) {
-	if l.retimed != previews(t) {
+	if l.retimed != l.previews(t) {
 		l.reset()
 		l.retimed = !l.retimed
 	}
@@ -75,7 +73,7 @@ func (l *lookahead) begin(ctx context.Context, t *task) bool {
 	} else if l.minima[0].at < l.beyond {
 		return false
 	}
-	if !aligns(t.meta, t.pipeline.Partitioning()) && !reachesStreamTime(ctx, t) {
+	if !aligns(t.meta, t.pipeline.Partitioning()) && !t.reachesStreamTime(ctx, t.meta.Name) {
 		return false
 	}
 	writers := t.ticker.writers(ctx, t)
@@ -84,13 +82,6 @@ func (l *lookahead) begin(ctx context.Context, t *task) bool {
 	}
 	l.reader.end, l.pending, l.begunAt = writers.End, writers.Time, time.Now()
 	return true
-}
-
-// reachesStreamTime reports whether the derivation of a task, or one behind it, may use stream time.
-func reachesStreamTime(ctx context.Context, t *task) bool {
-	image := t.Loader.Image()
-	placement := transform.Placement{Loader: t.Loader, Image: image, Graph: flows.Of(image)}
-	return placement.ReachesStreamTime(ctx, flowgraph.Derivation.Named(t.meta.Name))
 }
 
 // writers describes the writers of the task's source.
@@ -123,13 +114,13 @@ func retimes(p *transform.Pipeline, lane streamtime.Lane) bool {
 }
 
 // previews reports whether the reader needs the timestamps of outputs. Stateful stages cannot run ahead of their task.
-func previews(t *task) bool { return !t.stateful() && retimes(t.pipeline, t.lane.Lane) }
+func (*lookahead) previews(t *task) bool { return !t.stateful() && retimes(t.pipeline, t.lane.Lane) }
 
 // applies reports whether the reader finds the timestamps that bound describes. Only the first output of a user's module shows
 // whether it sets them. A tail needs no reader, because backpressure limits its backlog.
 func (l *lookahead) applies(t *task) bool {
 	undecided := !l.retimed && !t.stateful() && t.pipeline.Partitioning().OwnModule && t.lane.Output == streamtime.Unknown
-	return !t.meta.IsTail() && l.retimed == previews(t) && !undecided
+	return !t.meta.IsTail() && l.retimed == l.previews(t) && !undecided
 }
 
 func (l *lookahead) read(ctx context.Context, t *task, until time.Time) (done bool, err error) {
