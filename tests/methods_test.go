@@ -13,10 +13,10 @@ const maxMethods = 60
 
 // largeTypes have more than maxMethods methods. A count may only fall: give new behaviour a type of its own.
 var largeTypes = map[string]int{
-	"core/broker.Broker":        83,
-	"core/metadata.Image":       69,
-	"core/replica.Replica":      74,
-	"sdk/client/go.Client":      92,
+	"core/broker.Broker":   83,
+	"core/metadata.Image":  69,
+	"core/replica.Replica": 74,
+	"sdk/client/go.Client": 92,
 }
 
 // countMethods counts the methods of each type. A function counts as a method if its first parameter, apart from a
