@@ -24,14 +24,14 @@ type site struct {
 	store     *harness.Store
 	brokers   []broker
 	backups   string
-	delivered sync.Map // the bodies of the sink's requests
+	delivered sync.Map // the ids of the sink's requests, by their bodies
 }
 
 func newSite(t *testing.T, size int) *site {
 	s := &site{t: t, store: harness.NewStore(t), backups: t.TempDir()}
 	endpoint := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // the sink repeats a broken request
-		s.delivered.Store(string(body), true)
+		s.delivered.Store(string(body), r.Header.Get("webhook-id"))
 	}))
 	t.Cleanup(endpoint.Close)
 	allow := "--allow-outbound=" + endpoint.Listener.Addr().String()
@@ -65,11 +65,13 @@ func (s *site) await(what string, ok func() bool) {
 	})
 }
 
-func (s *site) deliver(value string) {
+// deliver returns the id under which the sink has sent a new record.
+func (s *site) deliver(value string) (id any) {
 	s.t.Helper()
 	batch := recordtest.Build(s.t, record.BuilderOptions{}, record.Record{Value: []byte(value)})
 	check(s.t, must(s.brokers[0].client.ProduceBatches(deadline(s.t), "orders", 0, batch))(s.t).Err())
-	s.await("the sink delivers "+value, func() bool { _, ok := s.delivered.Load(value); return ok })
+	s.await("the sink delivers "+value, func() (ok bool) { id, ok = s.delivered.Load(value); return ok })
+	return id
 }
 
 // snapshots copies the volumes. The first outdated ones are taken one at a time, each older than all that follow.
@@ -141,7 +143,7 @@ func TestRestoreFromVolumeSnapshotsTakesOneCommand(t *testing.T) {
 			dirs := s.snapshots(c.outdated)
 			s.brokers[0].write(perMiB, 2*perMiB)
 			s.brokers[0].awaitRemote(2 * perMiB)
-			s.deliver("before")
+			before := s.deliver("before")
 			lost := must(s.brokers[0].client.CreateTopic(deadline(t), client.TopicSpec{Name: "lost", Partitions: 1}))(t)
 			s.run("backup", "create", s.backups)
 
@@ -151,7 +153,9 @@ func TestRestoreFromVolumeSnapshotsTakesOneCommand(t *testing.T) {
 			b := s.brokers[0]
 			s.await("status reports no problem", func() bool { return harness.Run(t, nil, "status", "--server", b.URL).Code == 0 })
 			b.expect(0, perMiB)
-			s.deliver("after")
+			if s.deliver("after") == before {
+				t.Errorf("two records with one offset have the id %v, so a receiver discards the second", before)
+			}
 			b.write(perMiB, 3*perMiB)
 			b.awaitRemote(3 * perMiB)
 			b.expect(0, 3*perMiB)

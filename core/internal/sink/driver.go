@@ -67,6 +67,7 @@ type Env struct {
 	AgreeColumnNotes func(context.Context) (bool, error)
 
 	ClusterID      string
+	Copy           uint64 // see metadata.Lineage.Copy
 	Lineage        Lineage
 	TopicID        uint64
 	TopicCreatedAt time.Time

@@ -38,6 +38,7 @@ type Instance struct {
 	Proposed *metadata.Image
 
 	service *Service
+	lineage string                         // metadata.Lineage.Name, from which sinks derive ids
 	checked atomic.Pointer[metadata.Image] // the last image for which Check succeeded
 	lines   request.LogBudget
 
@@ -57,7 +58,7 @@ type failure struct {
 func (s *Service) newInstance(image *metadata.Image, c *metadata.Connector) *Instance {
 	in := &Instance{
 		Connector: c, Outbound: s.Outbound, Logger: s.Logger.With(c.Kind, c.Name),
-		service: s, failures: map[string]failure{}, lines: request.LogBudget{Rate: errorLogRate},
+		service: s, lineage: metadata.Lineage{Image: image}.Name(), failures: map[string]failure{}, lines: request.LogBudget{Rate: errorLogRate},
 	}
 	in.Secrets, in.SecretsErr = s.secretsOf(image, c)
 	return in
@@ -81,7 +82,8 @@ func (in *Instance) isIn(image *metadata.Image) bool {
 	was := in.Connector
 	now := metadata.Connectors{Image: image}.ByID(was.ID)
 	if now == nil || now.Version != was.Version || now.Resumed != was.Resumed || now.Paused != was.Paused ||
-		now.Held != was.Held || now.Halted != was.Halted || now.Creator.Deleted != was.Creator.Deleted {
+		now.Held != was.Held || now.Halted != was.Halted || now.Creator.Deleted != was.Creator.Deleted ||
+		(metadata.Lineage{Image: image}).Name() != in.lineage {
 		return false
 	}
 	secrets, err := in.service.secretsOf(image, was) // values are compared, so re-encryption restarts nothing

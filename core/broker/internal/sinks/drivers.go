@@ -84,7 +84,7 @@ func (s *Service) envOf(ctx context.Context, in *connectors.Instance, spec api.S
 		AgreeColumnNotes: func(ctx context.Context) (bool, error) {
 			return s.Changes.AgreeUnlessHeld(ctx, metadata.DeliveryVersion)
 		},
-		ClusterID: image.ClusterID(), Lineage: metadata.Lineage{Image: image},
+		ClusterID: image.ClusterID(), Copy: metadata.Lineage{Image: image}.Copy(), Lineage: metadata.Lineage{Image: image},
 		Partitions: topic.Partitions, Subjects: s.subjectsOf(in, topic), ChecksSchemas: start.ChecksSchemas,
 		AllowSubject: func(ctx context.Context, subject string) error {
 			return s.Guard.AllowSubject(in.AsCreator(ctx), subject)

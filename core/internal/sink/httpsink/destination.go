@@ -40,8 +40,12 @@ type Destination struct {
 }
 
 func newDestination(o sink.Env) (sink.Destination, error) {
-	// A restored or recovered cluster may give an offset to another record, and has another id.
-	stream := sha256.Sum256(fmt.Appendf(nil, "%s\n%d\n%s", o.ClusterID, o.TopicID, o.Spec.Topic))
+	// A restored or recovered cluster may give an offset to another record. It has another id or another copy number.
+	source := fmt.Appendf(nil, "%s\n%d\n%s", o.ClusterID, o.TopicID, o.Spec.Topic)
+	if o.Copy != 0 {
+		source = fmt.Appendf(source, "\n%d", o.Copy)
+	}
+	stream := sha256.Sum256(source)
 	d := &Destination{Env: o, stream: fmt.Sprintf("%x", stream[:12]), header: http.Header{"User-Agent": {"wasmill"}}}
 	spec := o.Spec.HTTP
 	var err error
