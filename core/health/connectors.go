@@ -39,10 +39,13 @@ func (r *report) examineFault(p problem, c api.AnyConnector) {
 	default:
 		p.Remedy = fmt.Sprintf("It recovers when the cause is gone. See 'wasmill %s get %s'.", c.Kind, c.Name)
 	}
-	if p.Record != nil && !c.CreatorDenied && canSkip(c) {
+	if spec, known := sinkSpec(c); p.Record != nil && !c.CreatorDenied && known && spec.Iceberg == nil { // that commits whole files
 		p.Actions = append([]api.ProblemAction{api.ActionSkip}, p.Actions...)
 		if c.State == api.ConnectorFailing { // the text of a halt has the command
 			p.Remedy += fmt.Sprintf(" 'wasmill sink skip %s --partition %d --offset %d' gives up the record.", c.Name, p.Record.Partition, p.Record.Offset)
+			if spec.HTTP != nil {
+				p.Remedy += " To give up all records that get an HTTP status, add it to --refuse-status."
+			}
 		}
 	}
 	r.add(p)
@@ -59,8 +62,7 @@ func failingRecord(c api.AnyConnector) *api.RecordPosition {
 	return &at
 }
 
-// canSkip reports whether a sink delivers single records. An Iceberg sink commits files.
-func canSkip(c api.AnyConnector) bool {
-	var spec api.SinkSpec
-	return c.Spec != nil && json.Unmarshal(*c.Spec, &spec) == nil && spec.Iceberg == nil
+func sinkSpec(c api.AnyConnector) (spec api.SinkSpec, known bool) {
+	known = c.Spec != nil && json.Unmarshal(*c.Spec, &spec) == nil
+	return spec, known
 }

@@ -77,7 +77,7 @@ func (s *Store) Adoptable(ctx context.Context, by Successor) (origins []string, 
 		}
 		if time.Now().Before(until) {
 			unexpired = errcode.New(errcode.RequestTimedOut, "the original may still be running: its claim in %s of the tier "+
-				"store lasts until %s; retry then", origin, until.Format(time.RFC3339))
+				"store lasts until %s", origin, until.Format(time.RFC3339))
 		}
 		origins = append(origins, origin)
 	}

@@ -139,7 +139,8 @@ func sum(c *metadata.Connector, parts []api.SinkPartition) api.SinkStatus {
 // Warnings implements connectors.Warner.
 func (*Service) Warnings(status api.SinkStatus) (warnings []string) {
 	if status.RecentlySkipped {
-		warnings = append(warnings, fmt.Sprintf("retention or a purge has deleted %d records before their delivery, or a user has skipped them", status.Skipped))
+		warnings = append(warnings, fmt.Sprintf("%d of its records were not delivered, because a user has skipped them or "+
+			"retention or a purge has deleted them; resume the sink to accept that", status.Skipped))
 	}
 	if status.UncheckedSchemas {
 		warnings = append(warnings, "the sink delivers schema ids unchanged, so remote consumers may read the wrong fields; "+kafkasink.SchemaRemedy)
