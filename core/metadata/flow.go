@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/immutable"
 )
 
 // FlowOf returns a builder that has every resource of an image. Queues are not part of the metadata.
@@ -30,6 +31,31 @@ func FlowOf(i *Image, builtin func(sha256 string) string) *flow.Builder {
 	return b.Builder
 }
 
+// SameFlow reports whether FlowOf is certain to give two images the same graph. It reads only what differs between them.
+func SameFlow(a, b *Image, builtin func(sha256 string) string) bool {
+	if a.modules != b.modules || a.views != b.views || a.connectors != b.connectors {
+		return false
+	}
+	for range immutable.Differing(a.topics, b.topics, func(x, y *Topic) bool { return x.Link == y.Link }) {
+		return false
+	}
+	own := func(i, other *Image) *flow.Builder {
+		part := flowBuilder{new(flow.Builder), i, builtin}
+		for name := range immutable.Differing(i.pipelines, other.pipelines, same) {
+			if p := i.Pipeline(name); p != nil {
+				part.addPipeline(p)
+			}
+		}
+		for name := range immutable.Differing(i.derivations, other.derivations, same) {
+			if d := i.Derivation(name); d != nil {
+				part.addDerivation(d)
+			}
+		}
+		return part.Builder
+	}
+	return own(a, b).Equivalent(own(b, a), func(name string) bool { return a.Topic(name) != nil })
+}
+
 // flowBuilder adds the resources of an image to a graph.
 type flowBuilder struct {
 	*flow.Builder
@@ -48,13 +74,16 @@ func topicsOf(i *Image) flowBuilder {
 	return b
 }
 
-func (b flowBuilder) topicsWithPrefix(prefix string) (names []string) {
-	for name := range b.image.topics.All() {
-		if strings.HasPrefix(name, prefix) {
-			names = append(names, name)
+// TopicsWithPrefix returns the argument of flow.Builder.Declared for an image.
+func TopicsWithPrefix(i *Image) func(prefix string) []string {
+	return func(prefix string) (names []string) {
+		for name := range i.topics.All() {
+			if strings.HasPrefix(name, prefix) {
+				names = append(names, name)
+			}
 		}
+		return names
 	}
-	return names
 }
 
 func (b flowBuilder) addPipeline(p *Pipeline) {

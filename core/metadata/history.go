@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/wasmill/wasmill/core/flow"
@@ -199,7 +200,7 @@ func (h History) othersOf(n flow.Node) (ids []TopicID) {
 	} else if d := h.Derivation(n.Name); d != nil && n.Kind == flow.Derivation {
 		b.addDerivation(d)
 	}
-	for _, e := range b.Declared(b.topicsWithPrefix) {
+	for _, e := range b.Declared(TopicsWithPrefix(b.image)) {
 		if t := h.Topic(e.To.Name); t != nil && e.Writes() && e.Kind != flow.Records {
 			ids = append(ids, t.ID)
 		}
@@ -208,25 +209,31 @@ func (h History) othersOf(n flow.Node) (ids []TopicID) {
 	return slices.Compact(ids)
 }
 
+// unconverted is the last image in which MakesPlainJSON has found no resource that converts. Each command of a deployment
+// asks again, and then searches only what differs.
+var unconverted atomic.Pointer[Image]
+
 // MakesPlainJSON reports whether a pipeline or derivation can turn values with a schema into plain JSON, or once could.
 // That includes those in the sources of links, if they have reported aliases.
 func (h History) MakesPlainJSON() bool {
 	converts := func(s Stage) bool { return s.decodesToJSON() || len(s.Tables) > 0 }
-	for _, d := range h.derivations.All() {
-		if slices.ContainsFunc(d.Stages, converts) || len(d.Inputs) > 0 { // a join needs no encode
+	known := cmp.Or(unconverted.Load(), &Image{})
+	for name := range immutable.Differing(h.derivations, known.derivations, same) {
+		if d := h.Derivation(name); d != nil && (slices.ContainsFunc(d.Stages, converts) || len(d.Inputs) > 0) { // a join needs no encode
 			return true
 		}
 	}
-	for _, p := range h.pipelines.All() {
-		if slices.ContainsFunc(p.Stages, converts) || p.Candidate != nil && slices.ContainsFunc(p.Candidate.Stages, converts) {
+	for name := range immutable.Differing(h.pipelines, known.pipelines, same) {
+		if stages, _ := h.stagesOf(flow.Pipeline.Named(name)); slices.ContainsFunc(stages, converts) {
 			return true
 		}
 	}
-	for _, t := range h.topics.All() {
-		if t.Aliases != nil {
+	for name := range immutable.Differing(h.topics, known.topics, same) {
+		if t := h.Topic(name); t != nil && t.Aliases != nil {
 			return true
 		}
 	}
+	unconverted.Store(&Image{derivations: h.derivations, pipelines: h.pipelines, topics: h.topics})
 	return h.Writers() != nil
 }
 

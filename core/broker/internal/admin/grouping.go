@@ -63,13 +63,11 @@ func (g groupings) routesRows(s metadata.Stage, plugin, output string) bool {
 		stage.Module, stage.Builtin, output = plugin, true, "" // its routes to the output count too
 	}
 	var b flow.Builder
-	for _, t := range g.Image.Topics() {
-		if t.Compacted() {
-			b.Topic(t.Name)
-		}
-	}
 	b.Derivation("stage", "", output, []flow.Stage{stage})
-	return slices.ContainsFunc(b.Graph().Edges(), func(e flow.Edge) bool { return e.Kind == flow.Route })
+	return slices.ContainsFunc(b.Declared(metadata.TopicsWithPrefix(g.Image)), func(e flow.Edge) bool {
+		t := g.Image.Topic(e.To.Name)
+		return e.Kind == flow.Route && t != nil && t.Compacted()
+	})
 }
 
 // stored analyzes the current version of a derivation.

@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"weak"
 
 	"github.com/wasmill/wasmill/core/flow"
@@ -15,6 +16,26 @@ import (
 // graphs has a *flow.Graph for each weak.Pointer[metadata.Image] that is still in use.
 var graphs sync.Map
 
+// latest is the last result of build.
+var latest atomic.Pointer[built]
+
+type built struct {
+	image *metadata.Image
+	graph *flow.Graph
+}
+
+// build reuses the last graph if it can. A deployment makes an image for each of its changes, and most of them move no edge.
+func build(image *metadata.Image) *flow.Graph {
+	next := &built{image: image}
+	if last := latest.Load(); last != nil && metadata.SameFlow(last.image, image, builtin.Name) {
+		next.graph = last.graph
+	} else {
+		next.graph = Builder(image).Graph()
+	}
+	latest.Store(next)
+	return next.graph
+}
+
 // Builder returns a builder that has every resource of an image.
 func Builder(image *metadata.Image) *flow.Builder { return metadata.FlowOf(image, builtin.Name) }
 
@@ -23,7 +44,7 @@ func Of(image *metadata.Image) *flow.Graph {
 	key := weak.Make(image)
 	graph, known := graphs.Load(key)
 	if !known {
-		if graph, known = graphs.LoadOrStore(key, Builder(image).Graph()); !known {
+		if graph, known = graphs.LoadOrStore(key, build(image)); !known {
 			runtime.AddCleanup(image, func(key weak.Pointer[metadata.Image]) { graphs.Delete(key) }, key)
 		}
 	}
