@@ -17,7 +17,7 @@ var ruleFields = []string{"guard", "rules", "readers", "producers", "admitWrite"
 // needNoRule take a context but are no client's request, or establish who the caller is.
 var needNoRule = []string{
 	"Broker.Close", "figures.AllDerivations", "figures.CoordinatedGroups", "figures.CoordinatedQueues",
-	"Security.Authenticate", "Security.Connect",
+	"Partitions.StopFollowerFetching", "Security.Authenticate", "Security.Connect",
 	"ShareService.Close", "ShareService.Undo", // they return the records of a consumer that is gone or has lost its permission
 }
 

@@ -52,7 +52,9 @@ for partition in 0 1 2; do wasmill produce orders --partition $partition --key c
 cp samples.ndjson orders.ndjson
 printf 'id,price\n1,9.90\n' >orders.csv
 printf '\211PNG' >logo.png
+wasmill queue set delayed --topic reminders --due-header deliver-at
 examples produce consume count copy
+wasmill queue delete delayed
 
 # Groups, transactions and queues
 wasmill consume orders --group billing --count 1
