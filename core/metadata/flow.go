@@ -31,8 +31,9 @@ func FlowOf(i *Image, builtin func(sha256 string) string) *flow.Builder {
 	return b.Builder
 }
 
-// SameFlow reports whether FlowOf is certain to give two images the same graph. It reads only what differs between them.
-func SameFlow(a, b *Image, builtin func(sha256 string) string) bool {
+// SameFlow reports whether FlowOf is certain to give a later image the same graph. It reads only what differs between them.
+func (h History) SameFlow(b *Image, builtin func(sha256 string) string) bool {
+	a := h.Image
 	if a.modules != b.modules || a.views != b.views || a.connectors != b.connectors {
 		return false
 	}
@@ -74,16 +75,14 @@ func topicsOf(i *Image) flowBuilder {
 	return b
 }
 
-// TopicsWithPrefix returns the argument of flow.Builder.Declared for an image.
-func TopicsWithPrefix(i *Image) func(prefix string) []string {
-	return func(prefix string) (names []string) {
-		for name := range i.topics.All() {
-			if strings.HasPrefix(name, prefix) {
-				names = append(names, name)
-			}
+// TopicsWithPrefix is the argument of flow.Builder.Declared for the image.
+func (h History) TopicsWithPrefix(prefix string) (names []string) {
+	for name := range h.topics.All() {
+		if strings.HasPrefix(name, prefix) {
+			names = append(names, name)
 		}
-		return names
 	}
+	return names
 }
 
 func (b flowBuilder) addPipeline(p *Pipeline) {

@@ -200,7 +200,7 @@ func (h History) othersOf(n flow.Node) (ids []TopicID) {
 	} else if d := h.Derivation(n.Name); d != nil && n.Kind == flow.Derivation {
 		b.addDerivation(d)
 	}
-	for _, e := range b.Declared(TopicsWithPrefix(b.image)) {
+	for _, e := range b.Declared(h.TopicsWithPrefix) {
 		if t := h.Topic(e.To.Name); t != nil && e.Writes() && e.Kind != flow.Records {
 			ids = append(ids, t.ID)
 		}
