@@ -45,6 +45,9 @@ const (
 	IdleTimeoutAuto = -2
 )
 
+// FormerIdleTimeoutMS stands for IdleTimeoutAuto in a cluster that is below DefaultsVersion.
+const FormerIdleTimeoutMS = 30_000
+
 const maxIdleTimeoutMS = 365 * 24 * 60 * 60 * 1000
 
 // hasTimeDefaults reports whether the command sets IdleTimeoutAuto or a Stage.DefaultGrace.

@@ -108,7 +108,7 @@ func (svc *Derivations) DerivationCommand(
 	}
 	// TableVersion is for transform.Plan.Named.
 	if svc.Changes.AgreeIfKnown(ctx, metadata.TableVersion) || svc.Changes.AgreeIfKnown(ctx, metadata.WatermarkVersion) {
-		command.DefaultIdleTimeoutMS = cmp.Or(command.DefaultIdleTimeoutMS, formerIdleTimeoutMS)
+		command.DefaultIdleTimeoutMS = cmp.Or(command.DefaultIdleTimeoutMS, metadata.FormerIdleTimeoutMS)
 		if command.Stateful, err = svc.statefulModules(ctx, command); err != nil {
 			return command, err
 		}

@@ -7,14 +7,11 @@ import (
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
-// formerIdleTimeoutMS stands for metadata.IdleTimeoutAuto in a cluster that is held below metadata.DefaultsVersion.
-const formerIdleTimeoutMS = 30_000
-
 // fillTimeDefaults completes the idle timeout of a derivation, and the grace periods and dead-letter topics of its windows and joins.
 func (svc *Derivations) fillTimeDefaults(ctx context.Context, c *metadata.PutDerivation) error {
 	if !svc.Meta.Format().Permits(metadata.DefaultsVersion) { // the command raises the version, unless it is refused
 		if c.IdleTimeoutMS == metadata.IdleTimeoutAuto {
-			c.IdleTimeoutMS = formerIdleTimeoutMS
+			c.IdleTimeoutMS = metadata.FormerIdleTimeoutMS
 		}
 		return nil
 	}

@@ -166,7 +166,7 @@ func (d *Derivation) Plan(ctx context.Context, p *Planning) error {
 	return err
 }
 
-func (d *Derivation) compare(ctx context.Context, p *Planning, live *Derivation) error {
+func (d *Derivation) compare(ctx context.Context, p *Planning, live *Derivation) (err error) {
 	for _, key := range []struct{ name, live, declared string }{{"topic", live.Topic, d.Topic}, {"output", live.Output, d.Output}} {
 		if p.compare(key.name, key.live, key.declared); key.live != key.declared {
 			p.conflict(key.name, "the %s of derivation %s is %s and cannot be changed, because its position is stored there; "+
@@ -176,6 +176,11 @@ func (d *Derivation) compare(ctx context.Context, p *Planning, live *Derivation)
 	if p.compare("inputs", live.Inputs, d.Inputs); !slices.Equal(live.Inputs, d.Inputs) {
 		p.conflict("inputs", "the inputs of derivation %s and their keys cannot be changed, because its positions and state depend "+
 			"on them; give the derivation a new name, which starts it again", d.Name)
+	}
+	if d.IdleTimeoutMS == api.IdleTimeoutAuto && live.IdleTimeoutMS != api.IdleTimeoutAuto {
+		if d.IdleTimeoutMS, err = p.Cluster.autoIdleTimeout(ctx); err != nil {
+			return err
+		}
 	}
 	p.compare("idle_timeout_ms", live.IdleTimeoutMS, d.IdleTimeoutMS)
 	if err := d.Stages.plan(ctx, p, live.Stages, d.Output); err != nil {
@@ -193,6 +198,20 @@ func (d *Derivation) compare(ctx context.Context, p *Planning, live *Derivation)
 		p.Losses = append(p.Losses, "the state of its stage "+old.ID)
 	}
 	return nil
+}
+
+// autoIdleTimeout returns api.IdleTimeoutAuto, or the timeout that stands for it until an upgrade is complete.
+func (c *Cluster) autoIdleTimeout(ctx context.Context) (int64, error) {
+	brokers, err := c.Brokers(ctx)
+	if forbidden(err) {
+		return api.IdleTimeoutAuto, nil
+	}
+	if slices.ContainsFunc(brokers, func(b api.Broker) bool {
+		return b.State != api.BrokerUnreachable && cmp.Or(b.HeldFormatVersion, b.FormatVersion) < metadata.DefaultsVersion
+	}) {
+		return metadata.FormerIdleTimeoutMS, nil
+	}
+	return api.IdleTimeoutAuto, err
 }
 
 // withoutSuccessors returns the live stages with an id whose state no declared stage can inherit.
