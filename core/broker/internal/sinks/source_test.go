@@ -125,7 +125,7 @@ func TestDeletedRecordsAreReported(t *testing.T) {
 	must(w.DeleteRecords(w.admin, "in", 0, 3))(t)
 	for _, want := range []api.SinkCounts{{Skipped: 2, Lag: 1}, {Skipped: 2, Delivered: 1}} {
 		w.awaitCounts(want)
-		if warnings := w.describe().Warnings; len(warnings) != 1 || !strings.Contains(warnings[0], "deleted 2 records") {
+		if warnings := w.describe().Warnings; len(warnings) != 1 || !strings.Contains(warnings[0], "2 of its records were not delivered") {
 			t.Errorf("the warnings are %q", warnings)
 		}
 		if want.Lag > 0 {
