@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -76,8 +77,10 @@ func (c *connected) webhook() int {
 
 func TestCopiesStartWithHaltedConnectors(t *testing.T) {
 	t.Parallel()
+	unpack := documented(t, "restore")
+	unpack = unpack[:slices.Index(unpack, "systemctl start wasmill")] // a take-over would resume the connectors
 	for name, steps := range map[string]struct{ save, restore []string }{
-		"file copy": {documented(t, "backup"), documented(t, "restore")},
+		"file copy": {documented(t, "backup"), append(unpack, documented(t, "mark")...)},
 		"backup": {
 			[]string{"wasmill backup create /backup --server SERVER"},
 			[]string{
