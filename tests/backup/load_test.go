@@ -299,7 +299,7 @@ func TestRestoreOfLoadedCluster(t *testing.T) {
 			}
 			return nil
 		})
-		if r := harness.Run(t, nil, "status", "--server", alone.URL); r.Code != 1 || !strings.Contains(r.Stdout, "add brokers") {
+		if r := harness.Run(t, nil, "status", "--server", alone.URL); r.Code != 1 || !strings.Contains(r.Stdout, "Add brokers") {
 			t.Errorf("status exits with %d:\n%s", r.Code, r.Stdout)
 		}
 		grown := harness.Cluster{Brokers: []*harness.Broker{alone}, Options: o}
