@@ -175,7 +175,7 @@ func TestJoinWithoutAlignmentIsCaught(t *testing.T) {
 	}
 	binary := harness.CombinedVariant(t,
 		harness.Change{File: "core/derive/align.go", Old: "return len(step.Inputs) > 0", New: "return len(step.Inputs) < 0"},
-		harness.Change{File: "core/derive/lookahead.go", Old: " && !reachesStreamTime(ctx, t) {", New: " {"})
+		harness.Change{File: "core/derive/lookahead.go", Old: " && !t.reachesStreamTime(ctx, t.meta.Name) {", New: " {"})
 	for name, start := range backlogs {
 		if name != unequalInputs { // its lead depends on the speed of the inputs
 			t.Run(name, func(t *testing.T) { wantText(t, runBacklog(t, binary, start).PauseReason, "--max-state-bytes") })
