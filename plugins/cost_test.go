@@ -4,9 +4,11 @@ package plugins_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/wasm/state"
 )
 
 // readings returns records of several keys in turn, with timestamps a step apart.
@@ -28,7 +30,7 @@ func TestAggregateFuelGrowsWithTheOverlappingWindows(t *testing.T) {
 	}
 	for _, keys := range []int{1, 4} {
 		few, many := fuel("60s", keys), fuel("6s", keys)
-		if many > 22*few { // a call takes fewer records, so they share less
+		if many > 11*few {
 			t.Errorf("%d keys take %d units of fuel in 60 windows, and %d in 600", keys, few, many)
 		}
 	}
@@ -64,5 +66,23 @@ func TestJoinFuelDoesNotGrowWithTheGracePeriod(t *testing.T) {
 	}
 	if short, long := fuel(1000), fuel(3_600_000); long > 2*short {
 		t.Errorf("the pairs take %d units of fuel with a grace period of a second, and %d with an hour", short, long)
+	}
+}
+
+// A size that is no multiple of the advance gives the records of one advance different windows.
+func TestPanesDoNotChangeOverlappingWindows(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(8) {
+		rng := rand.New(rand.NewPCG(seed, 3))
+		w, s := newTwins(t, seed%2 == 0), traffic{rng, 100, 3, 100}
+		size, advance := 41+rng.IntN(60), 7+rng.IntN(30)
+		w.configure(fmt.Sprintf(`{"size":"%dms","advance":"%dms","grace":"3ms","late":"drop","fields":["price"]}`, size, advance))
+		for range 3 {
+			w.send(s.batch(300))
+			w.tick(state.Tick{Watermark: s.at - 5})
+		}
+		if w.tick(lastTick); w.results == 0 {
+			t.Errorf("seed %d has no results", seed)
+		}
 	}
 }

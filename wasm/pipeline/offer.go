@@ -17,7 +17,8 @@ import (
 
 const (
 	minOffer, firstOffer, maxOffer = 3, 8, 512 // records
-	// offerFuel is what an offer should use at most. Longer calls take turns with each other in the engine.
+	// offerFuel is what an offer should use at most, beyond the fuel of the smallest. Longer calls take turns with each other
+	// in the engine.
 	offerFuel = 6_000_000
 	// maxBackoff is the greatest number of records between two offers. It follows a failure, which costs an instance.
 	maxBackoff = 4096
@@ -37,6 +38,8 @@ type offerPace struct {
 	size    int // of the next offer, if it is above firstOffer
 	wait    int // records before the next offer
 	backoff int // what the last offer that was declined at once has added to wait
+	// least is the fuel of the last offer of at most firstOffer records. A module may spend most of it once per call.
+	least int64
 }
 
 // sharedPace carries the pace of a stage from one run to the next.
@@ -133,10 +136,14 @@ func (o *offerer) offer() int {
 	n := o.call(records)
 	switch {
 	case n > 0 && n == len(records):
-		affordable := offerFuel * int64(n) / max(o.stage.use.Fuel-fuel, 1)
-		o.offerPace = offerPace{size: int(min(int64(max(o.size, 2*n)), affordable, maxOffer))}
+		used := o.stage.use.Fuel - fuel
+		if n <= firstOffer {
+			o.least = used
+		}
+		affordable := offerFuel * int64(n) / max(used-o.least, 1)
+		o.offerPace = offerPace{size: int(min(int64(max(o.size, 2*n)), affordable, maxOffer)), least: o.least}
 	case n >= minOffer && o.call(records[:n]) == n:
-		o.offerPace = offerPace{size: n, wait: 1}
+		o.offerPace = offerPace{size: n, wait: 1, least: o.least}
 	default:
 		backoff := min(2*o.backoff+1, maxBackoff)
 		o.offerPace, n = offerPace{wait: backoff, backoff: backoff}, 0

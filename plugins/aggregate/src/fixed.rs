@@ -7,6 +7,7 @@ use crate::config::Hops;
 use crate::input::Input;
 use crate::layout::Layout;
 use crate::open::Open;
+use crate::panes::Panes;
 use crate::stamp::Stamp;
 use crate::totals::Totals;
 use crate::wire::Writer;
@@ -45,6 +46,10 @@ pub struct Fixed {
     counts_at_once: bool,
     stamp: Stamp,
     open: Open<Window>,
+    /// For hopping windows without updates.
+    panes: Option<Panes>,
+    /// The indexes of the open totals to which the last record was added, if there are panes.
+    updated: Vec<u16>,
     /// A record of the call has missed a top list.
     missed: bool,
     key: Vec<u8>,
@@ -58,7 +63,8 @@ impl Fixed {
     pub fn new(by: &str, hops: Option<Hops>, grace: i64, updates: bool, layout: &Rc<Layout>) -> Self {
         let only_counts = hops.is_none() && layout.fields.is_empty() && layout.is_plain();
         let stamp = Stamp::new(by, hops.is_some() && updates, only_counts);
-        let counts_at_once = updates || hops.is_none_or(|hops| hops.size > hops.advance);
+        let overlaps = hops.map(|hops| hops.size > hops.advance);
+        let counts_at_once = updates || overlaps != Some(false);
         Fixed {
             hops,
             grace,
@@ -66,6 +72,8 @@ impl Fixed {
             counts_at_once,
             stamp,
             open: Open::new(layout),
+            panes: if overlaps == Some(true) && !updates { Panes::new(layout) } else { None },
+            updated: Vec::new(),
             missed: false,
             key: Vec::new(),
             value: Vec::new(),
@@ -77,12 +85,39 @@ impl Fixed {
     /// The totals stay open until `finish`.
     #[inline(always)]
     pub fn add(&mut self, group: &[u8], spelling: Spelling, input: &Input, out: &mut Output) -> Outcome {
-        let Some(Hops { size, advance }) = self.hops else { return self.update(group, spelling, None, input, out) };
-        let last = input.at - input.at.rem_euclid(advance);
-        let (mut start, mut outcome) = (last, Outcome::Late(last + size));
-        if size > advance {
-            start -= (last + size - 1 - input.at) / advance * advance;
+        let Some(hops) = self.hops else { return self.update(group, spelling, None, input, out) };
+        let last = input.at - input.at.rem_euclid(hops.advance);
+        if hops.size > hops.advance {
+            return self.add_to_overlapping(group, spelling, (hops, last), input, out);
         }
+        if last + hops.size + self.grace <= input.now {
+            return Outcome::Late(last + hops.size);
+        }
+        self.update(group, spelling, Some((last, last + hops.size)), input, out)
+    }
+
+    /// The first record of a pane opens its windows, of which the latest starts at `last`. Further ones join the pane.
+    #[inline(never)]
+    fn add_to_overlapping(
+        &mut self,
+        group: &[u8],
+        spelling: Spelling,
+        (Hops { size, advance }, last): (Hops, i64),
+        input: &Input,
+        out: &mut Output,
+    ) -> Outcome {
+        let earlier = (last + size - 1 - input.at) / advance;
+        let first = last - earlier * advance;
+        // Both bounds rise with the timestamp, so their sum identifies them.
+        let pane = first.wrapping_add(last);
+        let is_regular = first + size + self.grace > input.now && !matches!(spelling, Spelling::Respelled(_));
+        let missing = match self.panes.as_mut().filter(|_| is_regular).map(|panes| panes.add(group, pane, input)) {
+            Some(Ok(())) => return Outcome::Added,
+            Some(Err(missing)) => Some(missing),
+            None => None,
+        };
+        self.updated.clear();
+        let (mut start, mut outcome) = (first, Outcome::Late(last + size));
         while start <= last {
             if start + size + self.grace > input.now {
                 match self.update(group, spelling, Some((start, start + size)), input, out) {
@@ -92,6 +127,11 @@ impl Fixed {
                 }
             }
             start += advance;
+        }
+        if let (Some(panes), Some(missing)) = (&mut self.panes, missing) {
+            if self.updated.len() as i64 > earlier && panes.begin(missing, group, pane, &self.updated) {
+                self.finish();
+            }
         }
         outcome
     }
@@ -156,6 +196,9 @@ impl Fixed {
             }
         } else {
             self.missed = true;
+        }
+        if self.panes.is_some() {
+            self.updated.push(index as u16);
         }
         if self.open.is_full(index) {
             self.finish();
@@ -227,6 +270,10 @@ impl Fixed {
     pub fn finish(&mut self) {
         if std::mem::take(&mut self.missed) {
             count_as_absorbed(&mut self.key);
+        }
+        if let Some(panes) = &mut self.panes {
+            panes.merge(&mut self.open);
+            self.updated.clear();
         }
         self.open.close(|_, entry| {
             if entry.totals.is_plain() {

@@ -18,6 +18,7 @@ mod late;
 mod layout;
 mod open;
 mod order;
+mod panes;
 mod queue;
 mod ranking;
 mod rendered;
