@@ -8,7 +8,7 @@ use json::{leaves, quote, text, Fields, Invalid, MatchCounters};
 use std::borrow::Cow;
 use std::mem::take;
 use std::ops::Range;
-use wasmill::bytes::{find, only};
+use wasmill::bytes::{find, matches, only};
 
 /// Random bytes often contain a shorter match, such as "::1".
 const SIGNIFICANT_BYTES: usize = 6;
@@ -72,17 +72,24 @@ impl Masker {
     }
 
     /// False if `mask` is certain to find nothing in a key or header, as in "user-1234".
-    #[inline(never)]
+    #[inline(always)]
     pub fn may_match(&self, value: &[u8]) -> bool {
-        let mut digits = 0;
-        for c in value {
-            match c {
-                b'0'..=b'9' => digits += 1,
-                b'a'..=b'z' | b'A'..=b'Z' | b'-' | b'_' => (),
-                _ => return encoded::may_occur(value) || self.detector.first_clue(value).is_some(),
-            }
+        let (plain, digits) = count_plain(value, 0);
+        if plain == value.len() {
+            digits >= Kind::Phone.digits()
+        } else {
+            self.may_match_long(value)
         }
-        digits >= Kind::Phone.digits()
+    }
+
+    /// Is `may_match` for a value with more than sixteen bytes, or with other characters.
+    #[inline(never)]
+    fn may_match_long(&self, value: &[u8]) -> bool {
+        let counts = (0..value.len()).step_by(16).map(|at| count_plain(value, at));
+        match counts.fold((0, 0), |sum, count| (sum.0 + count.0, sum.1 + count.1)) {
+            (plain, digits) if plain == value.len() => digits >= Kind::Phone.digits(),
+            _ => encoded::may_occur(value) || self.detector.first_clue(value).is_some(),
+        }
     }
 
     /// Searches the value of a header, whose name labels it as a key does in JSON.
@@ -264,6 +271,14 @@ impl Masker {
         self.value.extend_from_slice(&value[before]);
         quote(&self.plain, &mut self.value);
     }
+}
+
+/// Counts the letters, digits, hyphens and underscores among the sixteen bytes from an index on, and the digits alone.
+#[inline(always)]
+fn count_plain(text: &[u8], at: usize) -> (usize, u32) {
+    let digits = matches(text, at, [(b'0', b'9')]);
+    let others = matches(text, at, [(b'a', b'z'), (b'A', b'Z'), only(b'-'), only(b'_')]);
+    ((digits | others).count_ones() as usize, digits.count_ones())
 }
 
 /// The kind of the first match that is unlikely to be an accident.

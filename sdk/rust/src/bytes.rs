@@ -73,7 +73,7 @@ impl<const N: usize> Iterator for Positions<'_, N> {
 /// A bit for each of the up to sixteen bytes from i on that is in the class, the first byte's lowest. i is at most the length of
 /// the text.
 #[inline(always)]
-pub(crate) fn matches<const N: usize>(text: &[u8], i: usize, class: Class<N>) -> u32 {
+pub fn matches<const N: usize>(text: &[u8], i: usize, class: Class<N>) -> u32 {
     let from = i.min(text.len().wrapping_sub(16)); // near the end, the last sixteen bytes
     match chunk(text, from) {
         Some(block) => Block::load(block).matches(class) >> (i - from),
