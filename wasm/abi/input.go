@@ -100,27 +100,30 @@ func (in *Input) Encode(dst []byte, mask Mask) int {
 	for i := range in.Records {
 		r := &in.Records[i]
 		d := (*[descriptorSize]byte)(dst[inputHeaderSize+i*descriptorSize:])
-		le.PutUint64(d[0:], null<<32)
-		le.PutUint64(d[8:], null<<32)
-		le.PutUint64(d[16:], null<<32)
-		le.PutUint64(d[24:], 0)
-		timestamp := int64(0)
-		if mask&FieldTimestamp != 0 {
-			timestamp = r.Timestamp
-		}
-		le.PutUint64(d[32:], uint64(timestamp))
-		le.PutUint64(d[40:], uint64(in.offset(r)))
+		key, value, headers, count, timestamp := uint64(null<<32), uint64(null<<32), uint64(null<<32), 0, int64(0)
 		if mask&FieldKey != 0 {
-			le.PutUint64(d[0:], place(r.Key, at))
-			at += copy(dst[at:], r.Key)
+			key = place(r.Key, at)
+			at += copyShort(dst[at:], r.Key)
 		}
 		if mask&FieldValue != 0 {
-			le.PutUint64(d[8:], place(r.Value, at))
+			value = place(r.Value, at)
 			at += copy(dst[at:], r.Value)
 		}
 		if mask&FieldHeaders != 0 {
-			at = in.encodeHeadersOf(r, dst, d, at)
+			if headers, count = 0, len(r.Headers); count > 0 {
+				end := encodeHeaders(dst, at, r.Headers)
+				headers, at = uint64(uint32(at))|uint64(end-at)<<32, end
+			}
 		}
+		if mask&FieldTimestamp != 0 {
+			timestamp = r.Timestamp
+		}
+		le.PutUint64(d[0:], key)
+		le.PutUint64(d[8:], value)
+		le.PutUint64(d[16:], headers)
+		le.PutUint64(d[24:], uint64(count))
+		le.PutUint64(d[32:], uint64(timestamp))
+		le.PutUint64(d[40:], uint64(in.offset(r)))
 	}
 	if in.Timer {
 		le.PutUint32(dst[inputHeaderSize+28:], flagTimer)
@@ -143,16 +146,14 @@ func place(field []byte, at int) uint64 {
 	return 0
 }
 
-func (in *Input) encodeHeadersOf(r *record.Record, dst []byte, d *[descriptorSize]byte, at int) int {
-	le := binary.LittleEndian
-	if len(r.Headers) == 0 {
-		le.PutUint64(d[16:], 0)
-		return at
+// copyShort is copy into a dst that is long enough. It saves the call for the usual lengths of keys.
+func copyShort(dst, src []byte) int {
+	n := len(src)
+	if n < 8 || n > 16 {
+		return copy(dst, src)
 	}
-	end := encodeHeaders(dst, at, r.Headers)
-	le.PutUint64(d[16:], uint64(uint32(at))|uint64(end-at)<<32)
-	le.PutUint64(d[24:], uint64(len(r.Headers)))
-	return end
+	*(*[8]byte)(dst), *(*[8]byte)(dst[n-8:]) = [8]byte(src), [8]byte(src[n-8:])
+	return n
 }
 
 func encodeHeaders(dst []byte, at int, headers []record.RecordHeader) int {
