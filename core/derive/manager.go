@@ -100,7 +100,7 @@ func pipelineSpec(step *metadata.Derivation, version uint64) transform.Spec {
 	d := step.Declared()
 	spec := transform.Spec{
 		Name: d.Name, Version: version, Place: abi.PlaceDerivation, Topic: sourceOf(step, inputOf(step)), Output: d.Output,
-		Stages: d.Stages, Shuffle: d.Shuffle, Tail: step.IsTail(), Inputs: d.Inputs, PassesTime: d.PassesTime,
+		Stages: d.Stages, Shuffle: d.Shuffle, Tail: step.IsTail(), Inputs: d.Inputs, PassesTime: d.PassesTime, DerivationID: d.ID,
 	}
 	if r := d.RetiredVersion(version); r != nil {
 		spec.Stages, spec.Shuffle = r.Stages, r.Shuffle

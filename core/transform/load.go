@@ -48,6 +48,8 @@ type Spec struct {
 	Inputs []metadata.Input
 	// PassesTime is that of a metadata.Derivation. It gives the stages their pipeline.Timing.
 	PassesTime bool
+	// DerivationID is that of a stored derivation, for its dead letters.
+	DerivationID uint64
 }
 
 // Unloaded returns the pipeline of s in a state in which it refuses all records with err.
@@ -264,7 +266,7 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 			},
 		}
 		stages[i].KeepsKeys = s.KeepsKeys
-		stages[i].LetterHeaders = resume.Headers(spec.Place, spec.Name, spec.Stages[:i])
+		stages[i].LetterHeaders = resume.Headers(spec.Place, spec.Name, spec.DerivationID, spec.Stages[:i])
 		if s.Limits == (metadata.StageLimits{}) && s.Encode == "" { // a lower limit must see the cost of whole values
 			stages[i].Members = builtin.Members(m.SHA256, config)
 		}

@@ -26,7 +26,7 @@ var diagnostics = map[string][]string{
 	pipeline.HeaderCode: {
 		pipeline.HeaderCode, pipeline.HeaderMessage, pipeline.HeaderStage, pipeline.HeaderModule,
 		pipeline.HeaderTopic, pipeline.HeaderPartition, pipeline.HeaderOffset, pipeline.HeaderIndex,
-		pipeline.HeaderRekeyed, resume.HeaderPassed, resume.HeaderDerivation,
+		pipeline.HeaderRekeyed, resume.HeaderPassed, resume.HeaderDerivation, resume.HeaderRun,
 	},
 	headerQueue: {
 		headerQueue, headerDeliveries, headerQueueMessage,

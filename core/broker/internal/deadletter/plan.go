@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
@@ -43,6 +44,15 @@ type route struct {
 
 func (l letter) failure() resume.Letter {
 	return resume.Letter{Stage: l.cause.Stage, Module: l.cause.Module, Passed: l.passed}
+}
+
+// precedes reports whether a derivation has begun anew since it wrote a dead letter. A letter that names no run counts
+// as one of the first.
+func (l letter) precedes(d *metadata.Derivation) bool {
+	if l.run == "" {
+		return d.FirstID != 0
+	}
+	return l.run != strconv.FormatUint(d.ID, 10)
 }
 
 // derivationsOf returns the derivations that may have written a dead letter to a topic: the one that the letter names,
@@ -129,6 +139,10 @@ func (r *replay) planDerivation(ctx context.Context, l letter, to route, write *
 	if err != nil {
 		return err
 	}
+	if l.precedes(d) && !r.Again {
+		return refuse("derivation %q was replayed or re-created and may have processed the record again; "+
+			"if its output lacks the record, replay the dead letter with again (--again)", d.Name)
+	}
 	if write.From, err = r.firstStage(l, d.Stages, true); err != nil {
 		return refuse("derivation %q: %w; %s", d.Name, err, chooseStage)
 	}
@@ -138,7 +152,7 @@ func (r *replay) planDerivation(ctx context.Context, l letter, to route, write *
 		p.Release()
 		p = r.Writer.Loader.Load(ctx, transform.Spec{
 			Name: d.Name, Version: d.Version, Place: abi.PlaceDerivation, Topic: head.Topic, Output: d.Output, Stages: d.Stages,
-			Inputs: d.Inputs,
+			Inputs: d.Inputs, DerivationID: d.ID,
 		})
 		r.loaded[head.ID] = p
 	}

@@ -58,6 +58,7 @@ type letter struct {
 	offset   int64
 	cause    *api.DeadLetterCause
 	passed   string // see resume.HeaderPassed
+	run      string // see resume.HeaderRun
 	rekeyed  bool
 	withheld bool // see sink.HeaderWithheld
 }
@@ -164,7 +165,7 @@ func (p *page) add(offset int64, r *record.Record, reserve func(int) error) erro
 		l.Headers = append(l.Headers, record.RecordHeader{Key: bytes.Clone(h.Key), Value: bytes.Clone(h.Value)})
 	}
 	l.cause, l.passed, l.rekeyed = parseCause(values), values[resume.HeaderPassed], values[pipeline.HeaderRekeyed] != ""
-	l.withheld = values[sink.HeaderWithheld] != ""
+	l.run, l.withheld = values[resume.HeaderRun], values[sink.HeaderWithheld] != ""
 	p.letters, p.bytes = append(p.letters, l), p.bytes+size
 	return nil
 }

@@ -33,7 +33,7 @@ func stagesOf(names string) (stages []metadata.Stage) {
 
 func TestFind(t *testing.T) {
 	const refused = -1
-	letter := Letter{Stage: 2, Module: "check@1", Passed: string(Headers(abi.PlaceWrite, "", stagesOf("map hash"))[0].Value)}
+	letter := Letter{Stage: 2, Module: "check@1", Passed: string(Headers(abi.PlaceWrite, "", 0, stagesOf("map hash"))[0].Value)}
 	for now, want := range map[string][2]int{ // in the letter's own pipeline, and in another topic's
 		"map hash check mask": {2, 2},
 		"map hash! check'":    {2, 2},
@@ -73,7 +73,7 @@ func TestFind(t *testing.T) {
 
 // Stored dead letters hold these values, so they must not change.
 func TestHeaders(t *testing.T) {
-	h := Headers(abi.PlaceDerivation, "clean", stagesOf("map hash'"))
+	h := Headers(abi.PlaceDerivation, "clean", 0, stagesOf("map hash'"))
 	if len(h) != 2 || string(h[0].Value) != "clean" || string(h[1].Value) != "map:86f570edf0978eb7,hash:79b8fcf5519d9869" {
 		t.Errorf("%s", h)
 	}

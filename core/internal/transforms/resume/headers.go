@@ -4,6 +4,7 @@ package resume
 import (
 	"crypto/sha256"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/wasmill/wasmill/core/metadata"
@@ -17,12 +18,18 @@ const (
 	HeaderPassed = "wasmill.passed"
 	// HeaderDerivation names the derivation that wrote the dead letter.
 	HeaderDerivation = "wasmill.derivation"
+	// HeaderRun has the id of that derivation, which changes whenever it begins anew.
+	HeaderRun = "wasmill.run"
 )
 
-// Headers returns the headers for the dead letters of a stage that follows the given stages. name is the derivation's.
-func Headers(place abi.Place, name string, passed []metadata.Stage) (headers []record.RecordHeader) {
+// Headers returns the headers for the dead letters of a stage that follows the given stages. name and id are the
+// derivation's; id is 0 if it is not stored.
+func Headers(place abi.Place, name string, id uint64, passed []metadata.Stage) (headers []record.RecordHeader) {
 	if place == abi.PlaceDerivation {
 		headers = append(headers, record.RecordHeader{Key: []byte(HeaderDerivation), Value: []byte(name)})
+	}
+	if id != 0 {
+		headers = append(headers, record.RecordHeader{Key: []byte(HeaderRun), Value: strconv.AppendUint(nil, id, 10)})
 	}
 	if len(passed) == 0 {
 		return headers

@@ -69,7 +69,7 @@ code is 6 if any record is rejected or dead-lettered again.`,
 	fl.StringVar(&request.Source, "source", "", "replay the dead letters of this source topic, or * for all (default: the destination)")
 	fl.StringVar(&request.ID, "id", "", "id of a replay to resume (default: a new one)")
 	fl.IntVar(&fromStage, "from-stage", 0, "first stage to run, counted from 0 (default: the stage that failed)")
-	fl.BoolVar(&request.Again, "again", false, "also replay dead letters that were replayed to the destination before")
+	fl.BoolVar(&request.Again, "again", false, "also replay dead letters that were replayed or derived again before")
 	fl.StringSliceVar(&given, "range", nil, rangeHelp)
 	return cmd
 }
