@@ -10,8 +10,8 @@ import (
 )
 
 // grow is admin.Topics.Grow.
-func (a *assembly) grow(ctx context.Context, c metadata.AlterTopic) error {
-	return a.deployments.Grow(ctx, cmp.Or(auth.PrincipalOf(ctx), auth.Anonymous), access.Deployments{Guard: a.guard}, c)
+func (a *assembly) grow(ctx context.Context, build func(context.Context) (metadata.Command, error)) error {
+	return a.deployments.Grow(ctx, cmp.Or(auth.PrincipalOf(ctx), auth.Anonymous), access.Deployments{Guard: a.guard}, build)
 }
 
 // noteStrays is derive.Options.NoteStrays.

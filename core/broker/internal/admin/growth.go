@@ -23,7 +23,10 @@ func growing(image *metadata.Image, command metadata.Command) (metadata.AlterTop
 func (svc *Topics) serve(ctx context.Context, command metadata.Command, topic string) error {
 	c, t := growing(svc.Meta.Image(), command)
 	if t != nil && c.Linked == 0 && catalog.KeptIn(topic) == "" && svc.Meta.Format().Permits(metadata.FlowVersion) {
-		if err := svc.Grow(ctx, c); err != nil {
+		checked := func(ctx context.Context) (metadata.Command, error) {
+			return c, svc.refuseSplitKeys(ctx, svc.Meta.Image(), c)
+		}
+		if err := svc.Grow(ctx, checked); err != nil {
 			return err
 		}
 		failed, err := svc.Fresh.Reconciler.Reconcile(ctx)

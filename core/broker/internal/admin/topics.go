@@ -39,7 +39,7 @@ type Topics struct {
 	// Formed, if set, waits until a new cluster has its expected size.
 	Formed func(context.Context) error
 	// Grow is deploy.Service.Grow.
-	Grow func(context.Context, metadata.AlterTopic) error
+	Grow func(ctx context.Context, build func(context.Context) (metadata.Command, error)) error
 	// Replicas asks the leaders of a topic which replicas are in sync.
 	Replicas func(context.Context, *catalog.TopicState) []api.PartitionReplicas
 }

@@ -17,10 +17,10 @@ import (
 // growthStall is how long a writer may take to stop before Grow gives up.
 const growthStall = 10 * time.Second
 
-// Grow adds partitions in a deployment of its own.
-func (s *Service) Grow(ctx context.Context, principal string, caller Caller, c metadata.AlterTopic) error {
+// Grow adds partitions in a deployment of its own. build checks and returns the command. It is called again while the topic is held.
+func (s *Service) Grow(ctx context.Context, principal string, caller Caller, build func(context.Context) (metadata.Command, error)) error {
 	draft := &Draft{Image: s.Meta.Image()}
-	if err := draft.Add(c); err != nil { // a refused command must not hold anything
+	if err := draft.AddLate(ctx, build); err != nil { // a refused command must not hold anything
 		return err
 	}
 	err := s.switchAlone(ctx, principal, Request{Draft: draft, Stall: growthStall, Caller: caller})
