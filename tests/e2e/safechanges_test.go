@@ -88,3 +88,37 @@ func TestTheKeyOfASourceShowsNoRedactedField(t *testing.T) {
 	wantText(t, cliFailure(t, b, strings.Fields(source+"user.mail --secret shop-secret")...), refusal)
 	run(source + "user.id --secret shop-secret")
 }
+
+func TestTheKeyOfASourceShowsNoFieldThatIsRedactedDownstream(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{})
+	c, run := b.Client(t), commandsOn(t, b)
+	for _, name := range []string{"signups", "renamed", "rekeyed", "safe"} {
+		topic(t, c, name, 1)
+	}
+	const (
+		source = "source create shop --topic signups --scheme github --key-field "
+		mask   = ` --stage redact,config={"hash":["mail"],"key":"0123456789abcdef"}`
+		rekey  = ` --stage rekey,config={"fields":["mail"]}`
+	)
+	refused := func(step, command string) {
+		t.Helper()
+		wantText(t, cliFailure(t, b, strings.Fields(command)...), step+" redacts the key_field")
+	}
+	run(source + "mail")
+	refused("view masked", "view create masked --topic signups"+mask)
+	refused("derivation masked", "derive create masked --topic signups --output safe"+mask)
+	run("derive create masked --topic signups --output safe" + mask + rekey)
+	run("view create hashed --topic signups" + mask + rekey)
+	run(`view create other --topic signups --stage redact,config={"mask":["card"]}`)
+
+	run(`derive create rename --topic signups --output renamed --stage rename,config={"fields":{"mail":"contact"}}`)
+	refused("view far", `view create far --topic renamed --stage redact,config={"mask":["contact"]}`)
+	run(`derive create rekey --topic signups --output rekeyed --stage rekey,config={"fields":["id"]}`)
+	run("view create far --topic rekeyed" + mask)
+
+	run("source delete shop")
+	run("view create masked --topic signups" + mask)
+	refused("view masked", source+"mail --secret shop-secret")
+	run(source + "id --secret shop-secret")
+}

@@ -60,11 +60,12 @@ func (c *Checker) RefuseMistakes(ctx context.Context, after *metadata.Image, cha
 func (c *Checker) Problems(ctx context.Context) (all []api.FlowProblem) {
 	image := c.Image()
 	stored, graph := c.inspect(image), flows.Of(image)
+	exposed := stored.static.exposedKeys(ctx, metadata.Connectors{Image: image}.List()...)
 	for _, n := range graph.Nodes() {
 		if specOf(image, n).Stages == nil || !c.Caller.SeesStages(ctx, n) {
 			continue
 		}
-		for _, text := range slices.Concat(stored.mistakes(ctx, n), c.bypasses(ctx, graph, n), stored.static.exposedKeys(ctx, graph, n)) {
+		for _, text := range slices.Concat(stored.mistakes(ctx, n), c.bypasses(ctx, graph, n), exposed.at(n)) {
 			all = append(all, api.FlowProblem{FlowNode: api.FlowNode{Kind: string(n.Kind), Name: n.Name}, Detail: text})
 		}
 	}
