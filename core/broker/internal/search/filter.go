@@ -29,7 +29,7 @@ type Filter struct {
 	// Before, unless zero, is the time that the timestamp of a match must precede.
 	Before time.Time
 
-	run      *pipeline.Pipeline
+	run      *pipeline.Pipeline // nil if all records match
 	matches  int
 	advanced bool
 
@@ -41,7 +41,11 @@ type Filter struct {
 }
 
 // Close frees the module's instance.
-func (f *Filter) Close() { f.run.Close() }
+func (f *Filter) Close() {
+	if f.run != nil {
+		f.run.Close()
+	}
+}
 
 // Partition is the part of a response that is searched from Progress.From up to Progress.End.
 type Partition struct {
@@ -117,7 +121,9 @@ func (f *Filter) part(ctx context.Context, p *Partition, base int64, first, end 
 	in := pipeline.Input{
 		Topic: p.Name, Partition: p.Number, Place: abi.PlaceView, BaseOffset: base, Records: records[first:end], Brief: true,
 	}
-	if err := f.run.Run(metered(ctx), in, &f.result); err != nil {
+	if f.run == nil {
+		f.result.Kept = []pipeline.Span{{End: end - first}}
+	} else if err := f.run.Run(metered(ctx), in, &f.result); err != nil {
 		return 0, transform.ModuleError(plugin, err)
 	}
 	for _, span := range f.result.Kept {

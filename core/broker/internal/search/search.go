@@ -60,6 +60,9 @@ func (c Compiler) Compile(ctx context.Context, condition string) (*Filter, error
 	if len(condition) > maxConditionBytes {
 		return nil, errcode.New(errcode.InvalidRequest, "the condition has %d bytes; shorten it to %d", len(condition), maxConditionBytes)
 	}
+	if condition == "true" { // each plain read of the CLI sends it, to learn of open transactions
+		return new(Filter), nil
+	}
 	hash, err := pluginHash()
 	if err != nil {
 		return nil, err

@@ -4,6 +4,8 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -130,36 +132,56 @@ func (a commands) consume(cmd *cobra.Command, name string, f consumeFlags) error
 		return exit.Usagef(cmd, "%w", err)
 	}
 	o.OnRetry = a.Retrying
-	return a.WithClient(func(c *client.Client) (err error) {
+	return a.WithClient(func(c *client.Client) error {
 		r := readout{Env: a.Env, name: name, flags: f, out: out, write: write}
+		if f.follow {
+			o.End = ""
+		}
 		if f.where != "" {
 			r.search = newSearch(a.Env, f, &o)
 		} else { // where progress shares the terminal with the records, it would only be in the way
 			r.bar = a.startProgress(f.progress || env.IsTerminal(a.Err) && !env.IsTerminal(a.Out), -1)
-			defer r.bar.finish()
 		}
-		defer func() { r.search.report(r.consumer, err) }()
-		if changed("tail") {
-			last := topicread.Tail{Count: f.tail, Follow: f.follow, Wants: f.wants}
-			newest, ends, err := topicread.Newest(cmd.Context(), c, o, last)
-			if err != nil {
-				return err
-			}
-			if err := r.all(newest); err != nil || !f.follow {
-				return errors.Join(enough(err), write.close(), out.Flush())
-			}
-			o.Offsets = ends
+		transactions := checkTransactions(cmd.Context(), a.Env, c, o)
+		defer transactions.stop()
+		reached, err := a.readSelection(cmd, c, o, &r)
+		if r.search == nil {
+			r.bar.finish()
 		}
-		if f.follow {
-			const longPoll = 10 * time.Second
-			o.End, o.Wait, o.OnOutOfRange = "", longPoll, a.skipDeleted(name, o)
+		r.search.report(r.consumer, err)
+		if err == nil && (f.most == 0 || r.records < f.most) {
+			transactions.report(reached)
 		}
-		if r.consumer, err = topicread.NewConsumer(cmd.Context(), c, o); err != nil {
-			return err
-		}
-		err = r.run(cmd.Context())
-		return errors.Join(err, write.close(), out.Flush())
+		return err
 	})
+}
+
+// readSelection writes the records, and returns where it has stopped.
+func (a commands) readSelection(cmd *cobra.Command, c *client.Client, o client.ConsumerOptions, r *readout) (reached []client.Position, err error) {
+	f := r.flags
+	if cmd.Flags().Changed("tail") {
+		last := topicread.Tail{Count: f.tail, Follow: f.follow, Wants: f.wants}
+		newest, ends, err := topicread.Newest(cmd.Context(), c, o, last)
+		if err != nil {
+			return nil, err
+		}
+		if err := r.all(newest); err != nil || !f.follow {
+			for _, partition := range slices.Sorted(maps.Keys(ends)) {
+				reached = append(reached, client.Position{Partition: partition, Next: ends[partition]})
+			}
+			return reached, errors.Join(enough(err), r.write.close(), r.out.Flush())
+		}
+		o.Offsets = ends
+	}
+	if f.follow {
+		const longPoll = 10 * time.Second
+		o.Wait, o.OnOutOfRange = longPoll, a.skipDeleted(r.name, o)
+	}
+	if r.consumer, err = topicread.NewConsumer(cmd.Context(), c, o); err != nil {
+		return nil, err
+	}
+	err = r.run(cmd.Context())
+	return r.consumer.Positions(), errors.Join(err, r.write.close(), r.out.Flush())
 }
 
 // skipDeleted continues at the oldest record that is left, and prints that it does. Where the log ends before

@@ -151,7 +151,7 @@ func (s *search) report(k *topicread.Consumer, failure error) {
 	numbers := slices.Sorted(maps.Keys(s.partitions))
 	for _, number := range numbers {
 		if p := s.partitions[number]; p.OpenTransaction {
-			s.Warn("an open transaction hides partition %d from offset %d on; search again when it has ended", number, p.End)
+			warnHidden(s.Env, number, p.End)
 		}
 	}
 	for _, number := range numbers {

@@ -106,8 +106,13 @@ func (a commands) copy(cmd *cobra.Command, from, to string, f copyFlags) error {
 			}
 			run := copying{flags: &f, from: k, to: p, sum: newSummary(to), bar: bar}
 			run.same = len(k.Positions()) == int(p.Partitions()) && o.Partitions == nil
+			transactions := checkTransactions(cmd.Context(), a.Env, source, o)
+			defer transactions.stop()
 			err = run.run(cmd.Context())
 			bar.finish()
+			if err == nil {
+				transactions.report(k.Positions())
+			}
 			if run.sum.Records == 0 && err != nil {
 				return err
 			}

@@ -35,6 +35,8 @@ records, so the count is exact even if a pipeline dropped some.
 				if err != nil {
 					return readHint(err)
 				}
+				transactions := checkTransactions(cmd.Context(), a.Env, c, o)
+				defer transactions.stop()
 				n := int64(0)
 				for err == nil {
 					_, err = k.Poll(cmd.Context(), func(r *client.ConsumedRecord) error {
@@ -47,6 +49,7 @@ records, so the count is exact even if a pipeline dropped some.
 				if !errors.Is(err, io.EOF) {
 					return readHint(err)
 				}
+				transactions.report(k.Positions())
 				return a.Output(map[string]any{"name": given[0], "records": n}, func(w io.Writer) error {
 					_, err := fmt.Fprintln(w, n)
 					return err
