@@ -107,7 +107,8 @@ func (t *task) settle(reached int64) {
 
 func (t *task) progress() Progress {
 	next := t.next.Load()
-	if saved, ok := t.source.ReplicatedPosition(t.origin); ok { // next is outdated until the task has resumed
+	saved, found := t.source.ReplicatedPosition(t.origin)
+	if found { // next is outdated until the task has resumed
 		next = max(next, saved.Next)
 	}
 	p := Progress{
@@ -117,6 +118,10 @@ func (t *task) progress() Progress {
 	}
 	if text := t.failed.Load(); text != nil {
 		p.Err = *text
+	}
+	// Without a position, the whole source is the lag only of a leader that is to begin at its start.
+	if !found && p.Lag > 0 && (!p.Led || t.start != metadata.Start{}) {
+		p.Lag, p.Err = 0, "the lag is unknown: "+cmp.Or(p.Err, "the derivation is finding its start; retry in a moment")
 	}
 	return p
 }
