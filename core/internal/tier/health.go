@@ -12,6 +12,7 @@ const readErrorAge = 5 * time.Minute
 type health struct {
 	mu           sync.Mutex // covers the fields below; a leaf lock
 	task         error      // of the task's last round
+	takeOvers    int64      // Store.takeOvers when that round began
 	read         error
 	readKey      cacheKey
 	readAt       time.Time
@@ -37,20 +38,23 @@ func (h *health) noteGarbage(remains bool) {
 }
 
 // Problem returns why the partition's uploads, deletions or recent reads have failed, or nil.
-func (h *health) Problem() error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.task != nil || time.Since(h.readAt) > readErrorAge {
-		return h.task
+func (r *Remote) Problem() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case r.task != nil && r.takeOvers == r.store.takeOvers.Load():
+		return r.task
+	case time.Since(r.readAt) > readErrorAge:
+		return nil
 	}
-	return h.read
+	return r.read
 }
 
 // noteTask records the result of a round, and reports whether it is a new error.
-func (h *health) noteTask(err error) (isNew bool) {
+func (h *health) noteTask(err error, takeOvers int64) (isNew bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	isNew, h.task = err != nil && h.task == nil, err
+	isNew, h.task, h.takeOvers = err != nil && h.task == nil, err, takeOvers
 	return isNew
 }
 

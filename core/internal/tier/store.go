@@ -36,6 +36,8 @@ type Store struct {
 	claim *claim // nil without Options.Claim
 	later atomic.Pointer[laterObject]
 
+	takeOvers atomic.Int64 // calls of TookOver
+
 	uploaded, downloaded, deleted         atomic.Int64
 	writeErrors, readErrors, deleteErrors atomic.Int64
 }

@@ -119,6 +119,9 @@ func (s *Store) claimedUntil(ctx context.Context, directory string, runs []uint6
 	return until, err
 }
 
+// TookOver withdraws the errors of all rounds that have begun so far. They would still demand the take-over.
+func (s *Store) TookOver() { s.takeOvers.Add(1) }
+
 // Adopt locks an origin out of its directory.
 func (s *Store) Adopt(ctx context.Context, own, origin string) error {
 	return s.putJSON(ctx, successionName(origin), succession{AdoptedBy: own})

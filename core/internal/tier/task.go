@@ -97,7 +97,7 @@ func NewTask(remote *Remote, replica Replica) *Task {
 // Round does what is due, with at most one upload, and reports whether another round is due at once. Remote.Problem has
 // the error too.
 func (t *Task) Round(ctx context.Context, cluster Cluster) (more bool, err error) {
-	s := t.replica.State()
+	takeOvers, s := t.remote.store.takeOvers.Load(), t.replica.State()
 	mayHaveGarbage := t.remote.store.Objects != nil && (s.Sequence > 0 || t.term == s.Term || len(cluster.Adopted) > 0)
 	if s.Leads && (len(s.Extents) > 0 || s.UploadEnd > s.uploadStart() || mayHaveGarbage) {
 		more, err = t.lead(ctx, cluster, s)
@@ -107,7 +107,7 @@ func (t *Task) Round(ctx context.Context, cluster Cluster) (more bool, err error
 	}
 	err = errors.Join(err, t.release(ctx))
 	t.remote.noteGarbage(t.garbageRemains())
-	if ctx.Err() == nil && t.remote.noteTask(err) {
+	if ctx.Err() == nil && t.remote.noteTask(err, takeOvers) {
 		t.remote.store.Logger.Warn("tiered storage failed; local records are kept, and the work will be retried",
 			"topic_id", t.remote.id.topic, "partition", t.remote.id.number, "error", err)
 	}

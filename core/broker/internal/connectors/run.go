@@ -14,6 +14,8 @@ const (
 	// recoveredAfter is how long Kind.Run must last for the error of the previous call to be cleared. It exceeds a
 	// connection timeout, so that the state does not alternate during an outage.
 	recoveredAfter = 15 * time.Second
+	// brokerPart is the part whose error says why this broker may not run a connector.
+	brokerPart = "broker"
 )
 
 // runner is the task of one instance.
@@ -60,10 +62,9 @@ func (s *Service) runIfAllowed(ctx context.Context, in *Instance, denial error) 
 
 // keepRunning calls Kind.Run until it succeeds or halts, or ctx ends.
 func (s *Service) keepRunning(ctx context.Context, in *Instance) {
-	const leasePart = "broker"
 	for retries := supervise.NewRetry(firstRetry); ctx.Err() == nil; retries.Pause(ctx, nil) {
 		err := in.Check(ctx)
-		if in.SetError(leasePart, err); err != nil {
+		if in.SetError(brokerPart, err); err != nil {
 			retries.Reset() // Check waits for the lease itself
 			continue
 		}
@@ -86,6 +87,15 @@ func (s *Service) keepRunning(ctx context.Context, in *Instance) {
 	}
 	in.clearParts()
 	in.record("", "")
+}
+
+// TookOver clears the errors that demand a take-over. A connector that still may not run reports that at its next attempt.
+func (s *Service) TookOver() {
+	for _, c := range s.stored().List() {
+		if in := s.instance(c.ID); in != nil {
+			in.SetError(brokerPart, nil)
+		}
+	}
 }
 
 func (s *Service) runOnce(ctx context.Context, in *Instance) error {

@@ -29,6 +29,8 @@ type Service struct {
 	Brokers func(context.Context) ([]api.Broker, error)
 	Tier    *tiering.Service
 	Logger  *slog.Logger
+	// OnTakeOver is called when MayDeliver reflects a take-over.
+	OnTakeOver func()
 }
 
 // Run accepts a copy that serves in one cluster with an original broker, as after a move to another disk. It returns

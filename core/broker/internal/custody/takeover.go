@@ -139,6 +139,10 @@ func (s *Service) becomeOriginal(ctx context.Context) error {
 	if err := s.Tier.Seize(ctx); err != nil {
 		return err
 	}
-	defer s.Tier.Check(ctx)
-	return s.Origin.accept()
+	if err := s.Origin.accept(); err != nil {
+		return err
+	}
+	s.Tier.Resume(ctx)
+	s.OnTakeOver()
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -29,6 +30,7 @@ type Ownership struct {
 	problem atomic.Pointer[error] // of the last Check
 	checked chan struct{}         // closed when problem is first set
 
+	checking      sync.Mutex // serializes Check, so that a result from before a take-over replaces no later one
 	topicsChecked atomic.Bool
 }
 
@@ -101,6 +103,8 @@ func (o *Ownership) Run(ctx context.Context) {
 
 // Check updates Problem, and renews this broker's claim. A store that nothing uses is checked only until it has responded.
 func (o *Ownership) Check(ctx context.Context) {
+	o.checking.Lock()
+	defer o.checking.Unlock()
 	image, last := o.Image(), o.problem.Load()
 	if o.Store.Objects == nil || image.ClusterID() == "" || last != nil && *last == nil && len(MarksOf(image)) == 0 {
 		return

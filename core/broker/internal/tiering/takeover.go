@@ -60,6 +60,13 @@ func (o *Ownership) TakeOver(ctx context.Context, origins []string) error {
 	return err
 }
 
+// Resume replaces the problems from before a take-over, and starts the work that has waited for it.
+func (s *Service) Resume(ctx context.Context) {
+	s.Check(ctx)
+	s.Store.TookOver()
+	s.Notify()
+}
+
 // Seize is tier.Store.Seize.
 func (o *Ownership) Seize(ctx context.Context) error {
 	if o.Store.Objects == nil || len(MarksOf(o.Image())) == 0 {
