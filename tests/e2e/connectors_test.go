@@ -78,7 +78,12 @@ func (c *connected) webhook() int {
 func TestCopiesStartWithHaltedConnectors(t *testing.T) {
 	t.Parallel()
 	unpack := documented(t, "restore")
-	unpack = unpack[:slices.Index(unpack, "systemctl start wasmill")] // a take-over would resume the connectors
+	const startLine = "systemctl start wasmill"
+	started := slices.Index(unpack, startLine)
+	if started < 0 {
+		t.Fatalf("the manual's restore steps lack the line %q; update this test: %q", startLine, unpack)
+	}
+	unpack = unpack[:started] // a take-over would resume the connectors
 	for name, steps := range map[string]struct{ save, restore []string }{
 		"file copy": {documented(t, "backup"), append(unpack, documented(t, "mark")...)},
 		"backup": {

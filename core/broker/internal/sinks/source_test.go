@@ -125,8 +125,11 @@ func TestDeletedRecordsAreReported(t *testing.T) {
 	must(w.DeleteRecords(w.admin, "in", 0, 3))(t)
 	for _, want := range []api.SinkCounts{{Skipped: 2, Lag: 1}, {Skipped: 2, Delivered: 1}} {
 		w.awaitCounts(want)
-		if warnings := w.describe().Warnings; len(warnings) != 1 || !strings.Contains(warnings[0], "2 of its records were not delivered") {
-			t.Errorf("the warnings are %q", warnings)
+		warnings := w.describe().Warnings
+		for _, text := range []string{"2 of its records were not delivered", "retention or a purge has deleted", "resume the sink to accept that"} {
+			if len(warnings) != 1 || !strings.Contains(warnings[0], text) {
+				t.Errorf("the warnings are %q, want one with %q", warnings, text)
+			}
 		}
 		if want.Lag > 0 {
 			w.pause(false)
