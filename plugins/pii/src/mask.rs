@@ -4,7 +4,7 @@ use crate::cursor::digits_end;
 use crate::detect::{clue, Detector, Kind};
 use crate::names::{is_key, Names};
 use crate::{binary, encoded};
-use json::{leaves, quote, text, Fields, Invalid, MatchCounters};
+use json::{append, leaves, quote, text, Fields, Invalid, MatchCounters};
 use std::borrow::Cow;
 use std::mem::take;
 use std::ops::Range;
@@ -128,7 +128,7 @@ impl Masker {
             return self.text(value);
         }
         let kind = progress.first?;
-        self.value.extend_from_slice(&value[progress.done..]);
+        append(&value[progress.done..], &mut self.value);
         Some(Finding { kind, binary: false, slight: false })
     }
 
@@ -219,8 +219,8 @@ impl Masker {
         } else if let (Cow::Borrowed(_), false) = (&plain, key) {
             // Without escapes, the text around each match is copied from the value, in as few pieces as possible.
             for (at, kind) in &self.found {
-                self.value.extend_from_slice(&value[*done..leaf.start + 1 + at.start]);
-                self.value.extend_from_slice(&self.escaped[*kind as usize]);
+                append(&value[*done..leaf.start + 1 + at.start], &mut self.value);
+                append(&self.escaped[*kind as usize], &mut self.value);
                 *done = leaf.start + 1 + at.end;
             }
             return Some(first);
