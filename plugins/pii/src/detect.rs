@@ -3,7 +3,7 @@
 use crate::cursor::{before, byte, digits_end};
 use crate::decode::Decoded;
 use crate::label::{Context, Label};
-use crate::{card, email, ip, phone, position};
+use crate::{card, email, encoded, ip, phone, position};
 use std::ops::Range;
 use wasmill::bytes::{find, only};
 
@@ -55,12 +55,13 @@ impl Detector {
     }
 
     /// The first byte that can belong to personal data; `None` if a quick scan rules out the whole value.
+    /// There is no `clue` before `from`.
     #[inline(always)]
-    pub fn first_clue(&self, value: &[u8]) -> Option<usize> {
+    pub fn first_clue(&self, value: &[u8], from: usize) -> Option<usize> {
         if self.least_digits == u32::MAX {
             return Some(email_clue(value)).filter(|&at| at < value.len());
         }
-        let first = clue(value, 0);
+        let first = if byte(value, from).is_ascii_digit() { from } else { clue(value, from) };
         let (mut at, mut digits) = (first, 1);
         while digits < self.least_digits && byte(value, at).is_ascii_digit() && before(value, at, 1) != b'%' {
             (at, digits) = (clue(value, at + 1), digits + 1);
@@ -186,6 +187,13 @@ const FULL_WIDTH: u8 = 0xef;
 #[inline(never)]
 pub fn clue(json: &[u8], from: usize) -> usize {
     find(json, from, [(b'0', b'9'), only(b'@'), only(b'\\'), only(FULL_WIDTH)])
+}
+
+/// The index of the first `clue`, or of the first letter that suggests Base64 if that is earlier.
+#[inline(always)]
+pub fn any_clue(value: &[u8]) -> Option<usize> {
+    let at_and_letters = (b'@', encoded::CLUES[0].1); // they adjoin
+    Some(find(value, 0, [(b'0', b'9'), at_and_letters, only(b'\\'), only(FULL_WIDTH)])).filter(|&at| at < value.len())
 }
 
 #[inline(never)]

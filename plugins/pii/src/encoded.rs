@@ -16,17 +16,17 @@ const MIN_LENGTH: usize = 8;
 const MAX_DEPTH: usize = 100;
 
 /// The Base64 of an @, or of a number with its separators, has one of these letters.
-const CLUES: [(u8, u8); 1] = [(b'A', b'Q')];
+pub const CLUES: [(u8, u8); 1] = [(b'A', b'Q')];
 
 /// Bytes without their personal data, and the kind of the first match.
 pub type Masked = (Vec<u8>, Kind);
 
 pub type MaskText<'a> = dyn FnMut(&[u8]) -> Option<Masked> + 'a;
 
-/// Whether a value may have a JSON string that `mask` would change.
+/// Whether a value may have a JSON string that `mask` would change. It has no clue before `from`.
 #[inline(always)]
-pub fn may_occur(value: &[u8]) -> bool {
-    let at = find(value, 0, CLUES);
+pub fn may_occur(value: &[u8], from: usize) -> bool {
+    let at = find(value, from, CLUES);
     at < value.len() && occurs_from(value, at)
 }
 

@@ -1,7 +1,7 @@
 //! Rewrites JSON and plain text without the personal data in it.
 
 use crate::cursor::digits_end;
-use crate::detect::{clue, Detector, Kind};
+use crate::detect::{any_clue, clue, Detector, Kind};
 use crate::names::{is_key, Names};
 use crate::{binary, encoded};
 use json::{append, leaves, quote, text, Fields, Invalid, MatchCounters};
@@ -88,7 +88,7 @@ impl Masker {
         let counts = (0..value.len()).step_by(16).map(|at| count_plain(value, at));
         match counts.fold((0, 0), |sum, count| (sum.0 + count.0, sum.1 + count.1)) {
             (plain, digits) if plain == value.len() => digits >= Kind::Phone.digits(),
-            _ => encoded::may_occur(value) || self.detector.first_clue(value).is_some(),
+            _ => encoded::may_occur(value, 0) || self.detector.first_clue(value, 0).is_some(),
         }
     }
 
@@ -106,13 +106,14 @@ impl Masker {
     /// Searches a value. A value that is not JSON is searched as a whole even if there are fields, so it cannot leak.
     #[inline(always)]
     pub fn mask(&mut self, value: &[u8], fields: Option<&mut Scope>) -> Option<Finding> {
-        self.has_encoded = encoded::may_occur(value);
-        let first = if self.has_encoded { 0 } else { self.detector.first_clue(value)? };
-        self.search(value, first, fields)
+        self.search(value, any_clue(value)?, fields)
     }
 
+    /// Is `mask` for a value that has no clue before an index.
     #[inline(never)]
-    fn search(&mut self, value: &[u8], first_clue: usize, fields: Option<&mut Scope>) -> Option<Finding> {
+    fn search(&mut self, value: &[u8], from: usize, fields: Option<&mut Scope>) -> Option<Finding> {
+        self.has_encoded = encoded::may_occur(value, from);
+        let first_clue = if self.has_encoded { 0 } else { self.detector.first_clue(value, from)? };
         self.value.clear();
         let mut progress = Progress::default();
         let json = match fields {
