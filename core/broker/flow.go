@@ -96,11 +96,9 @@ func (f Flow) Copies(ctx context.Context, topic, field string) (*api.FieldCopies
 			return nil, err
 		}
 	}
-	q.Plugin = func(s metadata.Stage) (name string) {
-		if m := image.Module(s.Module, s.Version); m != nil {
-			name, _ = b.writer.Loader.Builtin(ctx, m.SHA256) // an unavailable module is an unknown one
-		}
-		return name
+	q.Plugin = func(s metadata.Stage) string {
+		traits, _ := b.writer.Loader.Describe(ctx, image, s) // an unavailable module is an unknown one
+		return traits.Plugin
 	}
 	q.SeesEdge, q.SeesStages = b.redact.Edges(ctx), b.redact.Stages(ctx)
 	found := &api.FieldCopies{Topic: topic, Field: field}

@@ -3,7 +3,6 @@ package transform
 import (
 	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
-	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
@@ -11,17 +10,13 @@ import (
 const splitTimerBytes = 512 << 10
 
 // configureAggregate completes a stage that aggregates. later are the stages after it.
-func configureAggregate(s *pipeline.StageSpec, later []shuffle.Stage, passesTime bool) {
+func configureAggregate(aggregate step, s *pipeline.StageSpec, later steps, passesTime bool) {
 	s.ClosesWindows, s.Counters = true, []string{account.LateCounter}
-	plain := builtin.IsPlainAggregate(s.Config)
-	if !plain { // an update can be refused because of the other records in it
-		s.PauseCode = builtin.AggregateTooManyTies
-	}
-	if plain && (len(later) == 0 || !passesTime) { // another limit would move results to other source offsets
+	if aggregate.SmallResults && (len(later) == 0 || !passesTime) { // another limit would move results to other source offsets
 		return
 	}
 	s.TimerBytes = copiedTimerBytes
-	if shuffle.Has(later, "split") {
+	if later.has(builtin.Splits) {
 		s.TimerBytes = splitTimerBytes
 	}
 }

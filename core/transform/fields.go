@@ -13,15 +13,13 @@ import (
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
-// step is a stage with the description of what its module does with fields.
+// step is a stage with the traits of its module.
 type step struct {
 	*metadata.Stage
-	builtin.Plugin
-	plugin  string // the name of a built-in plugin, or ""
-	sha256  string // of the module
-	keyHash bool   // see serde.Stage.KeyHash
-	rekey   string // the setting "tombstones" of rekey or compute
-	since   int64  // see schema.Path.Since
+	builtin.Traits                 // with its secrets expanded
+	stored         *builtin.Traits // without its secrets, so they may be stored or shown
+	sha256         string          // of the module
+	since          int64           // see schema.Path.Since
 
 	earlyRekey bool // see builtin.KeepsTombstones
 	joinsKeys  bool // see serde.Stage.ComparesKeys
@@ -48,9 +46,8 @@ func (l *Loader) describeAll(ctx context.Context, image *metadata.Image, stages 
 			config = s.Config
 		}
 		name := builtin.Name(hash)
-		all[i] = step{Stage: s, Plugin: builtin.Describe(name, config), plugin: name, sha256: m.SHA256, keyHash: builtin.HashesKeys(name, config)}
-		all[i].rekey, all[i].earlyRekey = builtin.Tombstones(name, config), builtin.KeepsTombstones(hash)
-		all[i].keyValues = builtin.ComparesKeyValues(hash)
+		all[i] = step{Stage: s, Traits: *builtin.Describe(name, config), stored: builtin.Describe(name, s.Config), sha256: m.SHA256}
+		all[i].earlyRekey, all[i].keyValues = builtin.KeepsTombstones(hash), builtin.ComparesKeyValues(hash)
 	}
 	return all, nil
 }
@@ -63,6 +60,7 @@ func (l *Loader) describeSpec(ctx context.Context, image *metadata.Image, spec S
 		if at := (metadata.History{Image: image}).ConfiguredAt(spec.resource(), *s.Stage); !at.IsZero() {
 			s.since = at.UnixMilli()
 		}
+		s.Paths = slices.Clone(s.Paths)
 		for j := range s.Paths {
 			if s.Paths[j].Compares {
 				s.Paths[j].Since = s.since
@@ -84,24 +82,30 @@ func (s Spec) resource() flow.Node {
 }
 
 // asksToReinterpret reports whether the next stage may give the stage's output types of another meaning.
-func (s step) asksToReinterpret() bool { return s.plugin == "pass" && s.EncodesJSON() }
+func (s step) asksToReinterpret() bool { return s.Is(builtin.Passes) && s.EncodesJSON() }
 
 // steps are the stages of one pipeline.
 type steps []step
 
+// index returns the index of the first stage that has any of some roles, or -1.
+func (all steps) index(roles builtin.Role) int {
+	return slices.IndexFunc(all, func(s step) bool { return s.Is(roles) })
+}
+
+func (all steps) has(roles builtin.Role) bool { return all.index(roles) >= 0 }
+
 // valueStage describes how the stage at an index decodes values.
 func (all steps) valueStage(index int) serde.Stage {
 	s := all[index]
-	stage := serde.Stage{Paths: s.Paths, KeyHash: s.keyHash, Tombstones: all.tombstones(index), Since: s.since, Joins: len(s.Tables) > 0}
-	stage.Stores, stage.ComparesKeys, stage.Conceals = s.plugin == joinPlugin, s.joinsKeys, builtin.MayConceal(s.plugin)
-	stage.ComparesKeys = stage.ComparesKeys || builtin.SearchesTextKeys(s.plugin, s.Config)
+	stage := serde.Stage{Paths: s.Paths, KeyHash: s.HashesKeys, Tombstones: all.tombstones(index), Since: s.since, Joins: len(s.Tables) > 0}
+	stage.Stores, stage.ComparesKeys, stage.Conceals = s.Is(builtin.Joins), s.joinsKeys || s.SearchesKeys, s.Is(builtin.Redacts|builtin.Conceals)
 	switch {
 	case s.Encode != "":
 		stage.Target = serde.Target{JSON: s.EncodesJSON(), SchemaID: s.SchemaID, Prunes: s.Prunes()}
 		stage.Later, stage.Copies = s.Value.Sources(all.pathsAfter(index)), s.Value
 		stage.Encoder = all.encoder(index, s.Value)
 		stage.Encoder.Direct = stage.Encoder.Own
-	case s.Decode && s.plugin == "aggregate": // its results stay JSON
+	case s.Decode && s.Is(builtin.Aggregates): // its results stay JSON
 		stage.Later = s.Value.Sources(all.pathsAfter(index))
 	case s.Decode && s.Value.Relocates():
 		stage.Encoder = serde.Encoder{Conversion: schema.Conversion{Route: schema.Route{s.Value}, Direct: true}, Own: true}

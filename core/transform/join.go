@@ -14,43 +14,34 @@ import (
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
-// joinPlugin is the built-in plugin that pairs the records of a derivation's two inputs.
-const joinPlugin = "join"
-
 // copiedTimerBytes leaves room in a run for the copies of a stage's results: its own encoding makes one, and so does each later stage.
 const copiedTimerBytes = 4 << 20
 
-// joinAt returns the index of the stage that joins, or -1.
-func (all steps) joinAt() int {
-	return slices.IndexFunc(all, func(s step) bool { return s.plugin == joinPlugin })
-}
-
 // joinSpan returns the length of the join's interval plus its grace period in ms, or 0 without a join.
 func (all steps) joinSpan() int64 {
-	var c struct{ Within, Before, After, Grace string }
-	if at := all.joinAt(); at >= 0 {
-		_ = json.Unmarshal(all[at].withDefaultGrace(all[at].Stage.Config), &c) // the plugin refuses a wrong configuration
+	if at := all.index(builtin.Joins); at >= 0 {
+		return all[at].Span + all[at].grace()
 	}
-	return 2*milliseconds(c.Within) + milliseconds(c.Before) + milliseconds(c.After) + milliseconds(c.Grace)
+	return 0
 }
 
 // keepJoinTimes reports whether there is a join, and the stages after it are known to keep timestamps.
 func (all steps) keepJoinTimes(spec Spec) bool {
-	at := all.joinAt()
+	at := all.index(builtin.Joins)
 	return at >= 0 && !slices.ContainsFunc(all[at+1:], func(s step) bool { return !s.keepsTimestamps() || s.StateName != "" && !spec.PassesTime })
 }
 
 // forInput returns the stages as the records of one input pass them. A join decodes values of any format, and writes JSON
 // unless it has another encode.
 func (all steps) forInput(in metadata.Input) steps {
-	at := all.joinAt()
+	at := all.index(builtin.Joins)
 	if at < 0 {
 		return all
 	}
 	all = slices.Clone(all)
 	join, stage := &all[at], *all[at].Stage
 	stage.Encode = cmp.Or(stage.Encode, metadata.EncodeJSON)
-	join.Stage, join.Plugin, join.joinsKeys = &stage, builtin.DescribeJoin(in.Topic, in.Key), in.Key == ""
+	join.Stage, join.Traits, join.joinsKeys = &stage, *join.ForInput(in.Topic, in.Key), in.Key == ""
 	for i := range join.Paths {
 		join.Paths[i].Since = join.since
 	}
@@ -61,7 +52,7 @@ func (all steps) forInput(in metadata.Input) steps {
 // of spec.
 func (all steps) perInput(spec Spec) iter.Seq2[Spec, steps] {
 	return func(yield func(Spec, steps) bool) {
-		if all.joinAt() < 0 {
+		if !all.has(builtin.Joins) {
 			yield(spec, all)
 			return
 		}
@@ -108,8 +99,7 @@ func configureJoin(spec Spec, join step, s *pipeline.StageSpec) error {
 	}
 	settings["inputs"], _ = json.Marshal(inputs) // only strings
 	s.Config, _ = json.Marshal(settings)         // it was valid JSON
-	s.PlainKeys, s.TimerBytes = true, copiedTimerBytes
-	s.Counters, s.PauseCode = account.JoinCounters, builtin.JoinHotKey
+	s.PlainKeys, s.TimerBytes, s.Counters = true, copiedTimerBytes, account.JoinCounters
 	return nil
 }
 

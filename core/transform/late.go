@@ -7,12 +7,10 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
-
-// defaultGrace covers the disorder that batching, retries and the clocks of producers cause.
-const defaultGrace = "10s"
 
 // FillTimeDefaults completes the windows and joins among the stages of a derivation, in place. Those without a "grace" get a
 // metadata.Stage.DefaultGrace. Those that do not say what becomes of a late record get the dead-letter topic own.
@@ -30,25 +28,18 @@ func (l *Loader) FillTimeDefaults(ctx context.Context, source string, stages []m
 }
 
 func (s step) fillTimeDefaults(stage *metadata.Stage, own string) {
-	var c struct {
-		Size, Gap, Sliding, Grace, Late json.RawMessage
-		MaxLag                          string `json:"max_lag"`
-	}
-	_ = json.Unmarshal(stage.Config, &c) // the plugin refuses a wrong configuration
-	timed := s.plugin == joinPlugin || s.plugin == "aggregate" && (c.Size != nil || c.Gap != nil || c.Sliding != nil)
-	if timed && c.Grace == nil {
-		if stage.DefaultGrace = defaultGrace; c.MaxLag != "" && milliseconds(c.MaxLag) < milliseconds(defaultGrace) {
-			stage.DefaultGrace = c.MaxLag
-		}
-	}
+	stage.DefaultGrace = cmp.Or(s.stored.SuggestedGrace, stage.DefaultGrace)
 	switch {
 	case stage.OnError == abi.OnErrorDeadLetter:
-	case timed && c.Late == nil && stage.OnError != abi.OnErrorDrop:
+	case s.LateUnset && stage.OnError != abi.OnErrorDrop:
 		stage.DeadLetterTopic = cmp.Or(stage.DeadLetterTopic, own)
 	case stage.DeadLetterTopic == own: // the client has copied it from an earlier version
 		stage.DeadLetterTopic = ""
 	}
 }
+
+// grace returns the grace period of a window or join in ms.
+func (s step) grace() int64 { return builtin.Milliseconds(cmp.Or(s.Grace, s.DefaultGrace)) }
 
 // withDefaultGrace returns the configuration that the module of a stage gets.
 func (s step) withDefaultGrace(config json.RawMessage) json.RawMessage {

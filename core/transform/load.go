@@ -304,23 +304,23 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 func (l *Loader) configureStages(ctx context.Context, spec Spec, all steps, stages []pipeline.StageSpec) error {
 	described := shuffleStages(all)
 	for i := range stages {
-		stages[i].Config = all[i].withDefaultGrace(stages[i].Config)
-		switch all[i].plugin {
-		case joinPlugin:
+		stages[i].Config, stages[i].PauseCode = all[i].withDefaultGrace(stages[i].Config), all[i].PauseCode
+		switch {
+		case all[i].Is(builtin.Joins):
 			if err := configureJoin(spec, all[i], &stages[i]); err != nil {
 				return err
 			}
-		case "aggregate":
-			configureAggregate(&stages[i], described[i+1:], spec.PassesTime)
+		case all[i].Is(builtin.Aggregates):
+			configureAggregate(all[i], &stages[i], all[i+1:], spec.PassesTime)
 		}
 		l.setInputCodecs(ctx, spec, all, i, &stages[i])
-		if all[i].keyValues && builtin.ReadsKey(all[i].plugin, stages[i].Config) {
+		if all[i].keyValues && all[i].ReadsKey {
 			stages[i].DecodeKeys = l.schemas.KeyDecoder(func(topic string) string { return keySubject(l.Image(), topic) })
 		}
 		stages[i].Rekeys, stages[i].CheckRekey = all[i].followsTombstones(), l.checkTombstones(spec, all, i)
 		stages[i].ComparesKeys, stages[i].InSourceTime = shuffle.GetsSourceKeys(described, i), all[:i].keepJoinTimes(spec)
 		if spec.PassesTime {
-			stages[i].Timing = all[i].timing(stages[i].Config)
+			stages[i].Timing = all[i].timing()
 		}
 	}
 	return nil

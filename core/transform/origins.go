@@ -11,6 +11,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -213,7 +214,7 @@ func leaving(all steps, isOutput bool, end position, tables func(stage int, at p
 		for i, s := range slices.Backward(all[:passed]) {
 			at.retyped = at.retyped || s.SchemaID != 0
 			tables(i, at.before(s.Row, true))
-			at = at.before(s.Value, s.EncodesJSON() || s.Decode && s.Encode == "" && s.plugin == "aggregate")
+			at = at.before(s.Value, s.EncodesJSON() || s.Decode && s.Encode == "" && s.Is(builtin.Aggregates))
 		}
 		input(at)
 	}

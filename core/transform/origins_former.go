@@ -35,7 +35,7 @@ func (w *originWalk) describeFormer(f *metadata.FormerWriter) steps {
 		if err != nil && w.ctx.Err() != nil {
 			w.err = err
 		}
-		all[i] = step{Stage: &metadata.Stage{Encode: s.Encode, SchemaID: s.SchemaID}, Plugin: builtin.Describe(name, s.Config), plugin: name}
+		all[i] = step{Stage: &metadata.Stage{Encode: s.Encode, SchemaID: s.SchemaID}, Traits: *builtin.Describe(name, s.Config)}
 	}
 	return all.forInput(metadata.Input{Topic: f.InputName})
 }

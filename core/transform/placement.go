@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -16,10 +17,10 @@ type Placement struct {
 	Graph  *flow.Graph // of Image
 }
 
-// Rekeys reports whether a stage is known to be the plugin rekey.
+// Rekeys reports whether a stage is known to set keys.
 func (p Placement) Rekeys(ctx context.Context, stages []metadata.Stage) bool {
 	described, _ := p.Loader.ShuffleStages(ctx, p.Image, stages) // their owner reports a module that is unavailable
-	return shuffle.Has(described, "rekey")
+	return shuffle.Has(described, builtin.SetsKeys)
 }
 
 // keepsNumbers selects the edges along which a record keeps its partition number, if a topic has its own number of
@@ -95,10 +96,10 @@ func (p Placement) Merged(ctx context.Context, topic string) (merged bool) {
 		}
 		d := p.Image.Derivation(n.Name)
 		stages, err := p.Loader.ShuffleStages(ctx, p.Image, d.Stages)
-		if err != nil || !shuffle.PassesRows(stages) || d.KeepsState(p.Image) && d.Shuffle == nil && !shuffle.Has(stages, "unique") {
+		if err != nil || !shuffle.PassesRows(stages) || d.KeepsState(p.Image) && d.Shuffle == nil && !shuffle.Has(stages, builtin.Deduplicates) {
 			return false
 		}
-		merged = merged || shuffle.Has(stages, "rekey") && p.Spread(d.Sources())
+		merged = merged || shuffle.Has(stages, builtin.SetsKeys) && p.Spread(d.Sources())
 	}
 	return merged
 }
@@ -116,7 +117,7 @@ func (p Placement) ReachesTable(ctx context.Context, from ...flow.Node) bool {
 			return true
 		}
 		stages, _ := p.Loader.ShuffleStages(ctx, p.Image, p.Image.Derivation(n.Name).Stages) // it reports the error itself
-		return !shuffle.Has(stages, "aggregate") && !shuffle.Has(stages, joinPlugin)
+		return !shuffle.Has(stages, builtin.EmitsState)
 	}
 	follows := func(e flow.Edge) bool {
 		return (e.Kind == flow.Read || e.Kind == flow.Records || e.Kind == flow.Route && !e.Possible) && passes(e.From)

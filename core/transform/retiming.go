@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/javascript"
@@ -48,7 +49,7 @@ func certainly(e flow.Edge) bool { return flow.Internal(e) && !e.Possible }
 
 // retimesMixed returns the index of the first stage of d that sets the timestamps of mixed records, or -1.
 func (p Placement) retimesMixed(ctx context.Context, d *metadata.Derivation, all steps) int {
-	retimes := func(s step) bool { return s.SetsTimestamps || s.plugin == "" && p.scriptRetimes(ctx, s.sha256) }
+	retimes := func(s step) bool { return s.SetsTimestamps || s.Is(builtin.Unknown) && p.scriptRetimes(ctx, s.sha256) }
 	if !slices.ContainsFunc(all, retimes) {
 		return -1
 	}
@@ -58,7 +59,7 @@ func (p Placement) retimesMixed(ctx context.Context, d *metadata.Derivation, all
 		if mixed && retimes(s) {
 			return i
 		}
-		mixed = mixed && !s.timing(s.Config).OnlyTimers // the results of a window are in time order
+		mixed = mixed && !s.timing().OnlyTimers // the results of a window are in time order
 	}
 	return -1
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -30,7 +31,7 @@ type Partitioning struct {
 	Output string
 	// Head is metadata.Shuffle.Head, or 0 unless the pipeline is a step of a repartitioned derivation.
 	Head uint64
-	// Rekeys and Aggregates say that a stage is the built-in plugin rekey or aggregate.
+	// Rekeys and Aggregates say that a stage has the role builtin.SetsKeys or builtin.Aggregates.
 	Rekeys, Aggregates bool
 	// JoinSpan is the interval and grace period of the built-in plugin join, in ms.
 	JoinSpan int64
@@ -69,14 +70,14 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec, all steps) (_ *P
 		return nil, nil
 	}
 	stages := shuffleStages(all)
-	p := &Partitioning{Output: spec.Output, Rekeys: shuffle.Has(stages, "rekey"), Aggregates: shuffle.Has(stages, "aggregate")}
+	p := &Partitioning{Output: spec.Output, Rekeys: shuffle.Has(stages, builtin.SetsKeys), Aggregates: shuffle.Has(stages, builtin.Aggregates)}
 	p.HidesOldKeys, p.ComparesKeys = all.hidesOldKeys(), shuffle.ComparesKeys(stages)
-	p.UsesTime, p.OwnModule = shuffle.UsesTime(stages), shuffle.Has(stages, "")
-	p.OwnState = slices.ContainsFunc(stages, func(s shuffle.Stage) bool { return s.Stateful && s.Plugin == "" })
+	p.UsesTime, p.OwnModule = shuffle.UsesTime(stages), shuffle.Has(stages, builtin.Unknown)
+	p.OwnState = slices.ContainsFunc(stages, func(s shuffle.Stage) bool { return s.Stateful && s.Is(builtin.Unknown) })
 	p.KeepsPlaces = shuffle.KeepsPlaces(stages) && len(spec.Inputs) == 0
 	p.JoinSpan = all.joinSpan()
 	if i := slices.IndexFunc(stages, func(s shuffle.Stage) bool { return s.Stateful }); i >= 0 {
-		p.OnlyClosedWindows = all[i].timing(all[i].Config).OnlyTimers
+		p.OnlyClosedWindows = all[i].timing().OnlyTimers
 	}
 	if p.CountsKeys = shuffle.CountsKeys(stages); spec.Shuffle == nil {
 		return p, nil
@@ -88,7 +89,7 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec, all steps) (_ *P
 		by, p.joinsKeys = cmp.Or(spec.input().Key, metadata.GroupByKey), spec.input().Key == ""
 	}
 	p.Orders, p.Merged, p.BareTail = spec.Shuffle.Orders(spec.Stages), spec.Shuffle.Merged, spec.Shuffle.Stage == len(spec.Stages)
-	p.Orders = p.Orders || p.Rekeys && shuffle.Has(stages, "unique") && shuffle.PassesRows(stages)
+	p.Orders = p.Orders || p.Rekeys && shuffle.Has(stages, builtin.Deduplicates) && shuffle.PassesRows(stages)
 	p.Inherited, p.gathers, p.partitioner = spec.Shuffle.Inherited, spec.Shuffle.Gathers, spec.Shuffle.Partitioner
 	p.ForeignKeys = p.partitioner != 0 && by == metadata.GroupByKey && (p.CountsKeys || p.OwnState)
 	if p.Head = spec.Shuffle.Head; spec.Tail {
@@ -117,11 +118,7 @@ func (l *Loader) ShuffleStages(ctx context.Context, image *metadata.Image, stage
 func shuffleStages(all steps) []shuffle.Stage {
 	stages := make([]shuffle.Stage, len(all))
 	for i, s := range all {
-		stages[i] = shuffle.Stage{Plugin: s.plugin, Config: s.Stage.Config, Stateful: s.StateName != "", KeepsKeys: s.Stage.KeepsKeys}
-		stages[i].KeyValues = s.keyValues
-		if s.SetsKeys {
-			stages[i].Plugin = "rekey"
-		}
+		stages[i] = shuffle.Stage{Traits: s.stored, Stateful: s.StateName != "", KeepsKeys: s.KeepsKeys, KeyValues: s.keyValues}
 	}
 	return stages
 }

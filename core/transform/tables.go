@@ -46,7 +46,7 @@ func (l *Loader) bindTables(image *metadata.Image, spec Spec, steps steps, stage
 			return nil, errcode.From(err).Reword("%s: stage %d: %w", spec.Name, i, err)
 		}
 		stages[i].OpenTables, all = withPlainRows(binding.Open, l.schemas.PlainCodecs(rows)), append(all, binding)
-		stages[i].LooksUpEach, stages[i].ExpectsRows = steps[i].plugin == "lookup", builtin.ExpectsRows(steps[i].plugin, stages[i].Config)
+		stages[i].LooksUpEach, stages[i].ExpectsRows = steps[i].Is(builtin.LooksUp), steps[i].ExpectsRows
 	}
 	if all == nil {
 		return nil, nil
@@ -118,11 +118,11 @@ func (l *Loader) checkTableRoutes(ctx context.Context, image *metadata.Image, sp
 		return nil
 	}
 	for i := first; i < len(spec.Stages); i++ {
-		name, err := l.Builtin(ctx, image.Module(spec.Stages[i].Module, spec.Stages[i].Version).SHA256)
+		traits, err := l.Describe(ctx, image, spec.Stages[i])
 		if err != nil {
 			return moduleFault(err, "stage %d: %w", i, err)
 		}
-		if name == "route" {
+		if traits.Is(builtin.OnlyRoutes) {
 			return errcode.New(errcode.InvalidPipeline, "stage %d: a write pipeline cannot route after stage %d, which reads "+
 				"a table, because a retry could route differently; route first, or use a derivation", i, first).With("stage", i)
 		}

@@ -31,8 +31,8 @@ func TestTiming(t *testing.T) {
 		{plugin: "aggregate", config: `{"sliding":"1m","grace":"1h"}`, want: final(3_600_000)},
 		{plugin: "aggregate", config: `{"size":"1m","grace":"4294967295d"}`, want: final(4294967295 * 86_400_000)},
 	} {
-		s := step{Stage: &metadata.Stage{OnError: c.onError}, Plugin: builtin.Describe(c.plugin, []byte(c.config)), plugin: c.plugin}
-		if got := s.timing([]byte(c.config)); got != c.want {
+		s := step{Stage: &metadata.Stage{OnError: c.onError}, Traits: *builtin.Describe(c.plugin, []byte(c.config))}
+		if got := s.timing(); got != c.want {
 			t.Errorf("%s %s: %+v, want %+v", c.plugin, c.config, got, c.want)
 		}
 	}
@@ -41,7 +41,8 @@ func TestTiming(t *testing.T) {
 func TestAJoinsWatermarkPassesUnique(t *testing.T) {
 	for plugin, want := range map[string]bool{"unique": true, "aggregate": false, "": false} {
 		stateful := &metadata.Stage{StateName: "id"}
-		if got := (steps{{Stage: stateful, plugin: joinPlugin}, {Stage: stateful, plugin: plugin}}).keepJoinTimes(Spec{PassesTime: true}); got != want {
+		all := steps{{Stage: stateful, Traits: *builtin.Describe("join", nil)}, {Stage: stateful, Traits: *builtin.Describe(plugin, nil)}}
+		if got := all.keepJoinTimes(Spec{PassesTime: true}); got != want {
 			t.Errorf("%q after a join: %v", plugin, got)
 		}
 	}

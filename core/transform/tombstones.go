@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -16,7 +17,7 @@ import (
 
 // followsTombstones reports whether a stage is a rekey or compute that must read the old key to give each tombstone the key of its row.
 func (s step) followsTombstones() bool {
-	return s.KeyFromRow && (s.rekey == "" || s.rekey == "rekey")
+	return s.KeyFromRow && (s.Tombstones == "" || s.Tombstones == builtin.TombstonesRekey)
 }
 
 // hidesOldKeys reports whether the stages mask data and replace the keys of rows. The old key of a tombstone could then show
@@ -24,7 +25,7 @@ func (s step) followsTombstones() bool {
 func (all steps) hidesOldKeys() bool {
 	has := func(test func(step) bool) bool { return slices.ContainsFunc(all, test) }
 	return has(func(s step) bool { return s.followsTombstones() && !s.earlyRekey }) &&
-		has(func(s step) bool { return s.plugin == "redact" || s.plugin == "pii" }) && !has(func(s step) bool { return s.keyHash })
+		all.has(builtin.Redacts) && !has(func(s step) bool { return s.HashesKeys })
 }
 
 // checkTombstones returns the pipeline.StageSpec.CheckRekey of the stage at an index. A write pipeline or view does not remember
@@ -69,7 +70,7 @@ func (all steps) tombstones(index int) *serde.Tombstones {
 	t := &serde.Tombstones{Always: slices.ContainsFunc(all[:index], func(s step) bool { return s.Decodes() })}
 	for _, path := range s.KeyPaths {
 		field := all[:index].keyField(path.Readings)
-		if field.From == nil && s.rekey == "rekey" { // the user vouches for the earlier stages
+		if field.From == nil && s.Tombstones == builtin.TombstonesRekey { // the user vouches for the earlier stages
 			field = serde.KeyField{From: path.Readings}
 		}
 		field.To = path.Readings[len(path.Readings)-1]
@@ -84,18 +85,16 @@ func (all steps) keyField(readings [][]string) serde.KeyField {
 	field := serde.KeyField{From: readings}
 	var envelopes [][]string // the paths of the row, if the stages get it in an envelope
 	for _, s := range slices.Backward(all) {
-		splitsRow := s.plugin == "split" && (s.Value.Relocates() || len(s.Paths) == 0) // one tombstone cannot delete all elements
-		if s.Value.Guessed || splitsRow || s.plugin == "pii" {
+		splitsRow := s.Is(builtin.Splits) && (s.Value.Relocates() || len(s.Paths) == 0) // one tombstone cannot delete all elements
+		if s.Value.Guessed || splitsRow || s.Is(builtin.Searches) {
 			return serde.KeyField{}
 		}
 		from, replaced := s.Value.Origins(field.From)
-		if replaced && s.plugin != "cast" {
+		if replaced && !s.Is(builtin.Casts) {
 			return serde.KeyField{}
 		}
 		field.From, field.Cast = from, field.Cast || replaced
-		if s.plugin == "unwrap" {
-			envelopes = append(envelopes, []string{"payload", "after"}, []string{"payload"}, []string{"after"})
-		}
+		envelopes = append(envelopes, s.Envelopes...)
 	}
 	if envelopes != nil {
 		var inRow [][]string

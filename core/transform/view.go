@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -236,7 +237,7 @@ func (l *Loader) checkSplit(ctx context.Context, image *metadata.Image, spec Spe
 	}
 	find := func(stages []metadata.Stage) int {
 		all, _ := l.describeAll(ctx, image, stages) // compile reports the error
-		return slices.IndexFunc(all, func(s step) bool { return s.plugin == "split" })
+		return all.index(builtin.Splits)
 	}
 	at := find(spec.Stages)
 	if old := image.View(spec.Output); at < 0 || old != nil && find(old.Stages) >= 0 {

@@ -8,8 +8,7 @@ const (
 	lateCode    = 3
 )
 
-// keepsLate reports whether a rejection is that of a late record, and goes to the dead-letter topic whatever OnError is. A pause
-// would not help, because the window stays closed.
-func (s *stage) keepsLate(code uint16) bool {
-	return code == lateCode && s.dead != "" && slices.Contains(s.counters, lateCounter)
+// isLate reports whether a rejection with a code is that of a late record.
+func (s *stage) isLate(code uint16) bool {
+	return code == lateCode && slices.Contains(s.counters, lateCounter)
 }

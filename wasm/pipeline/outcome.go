@@ -37,6 +37,8 @@ type Fault struct {
 	Timer bool
 	// Limit means that the pause follows from StageSpec.PauseCode, ClosesWindows or a write to the source. Message has the remedy.
 	Limit bool
+	// Late means that the record is discarded or pauses because its window had closed.
+	Late bool
 }
 
 // Outcome returns the outcome of input record i. The result must not be brief.

@@ -29,6 +29,7 @@ type cause struct {
 	message string
 	waived  bool // on_error=pause does not apply
 	limit   bool // see Fault.Limit
+	late    bool // see Fault.Late
 }
 
 // waivedPrefix begins the message of a record that was discarded by Input.Waive.
@@ -38,8 +39,9 @@ const waivedPrefix = "skipped on request: "
 func (r *run) reject(i int, code uint16, message string) {
 	r.outcome.In++
 	c := cause{outcome: OutcomeRejected, code: code, message: message, limit: code != 0 && code == r.current.pauseCode}
+	c.late = r.current.isLate(code)
 	switch {
-	case r.current.keepsLate(code):
+	case c.late && r.current.dead != "": // whatever OnError is; a pause would not help, because the window stays closed
 		r.deadLetter(i, c, r.current.dead)
 	case r.current.policy == abi.OnErrorPause || c.limit:
 		r.pause(i, c)
@@ -140,7 +142,9 @@ func (r *run) discard(i int, c cause) {
 	paused := (r.current.policy == abi.OnErrorPause || c.limit) && !c.waived
 	r.note(i, c.code, c.message)
 	omitted := c.waived && r.pipeline.place == abi.PlaceView // as if filtered, so that queues and sinks pass it too
-	r.fault(i, Fault{Outcome: c.outcome, Message: c.message, Discarded: !paused && !omitted, Paused: paused, Waived: c.waived, Limit: c.limit})
+	r.fault(i, Fault{
+		Outcome: c.outcome, Message: c.message, Discarded: !paused && !omitted, Paused: paused, Waived: c.waived, Limit: c.limit, Late: c.late,
+	})
 	if !omitted {
 		r.out.Verdicts[r.source(i)].Discarded = true
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
@@ -110,7 +111,7 @@ func (r *DryRunRequest) partitionOf(index int) int32 {
 
 // allowJoin authorizes what the plugin join decodes without being asked: all values, and the keys that it compares.
 func allowJoin(ctx context.Context, loader *transform.Loader, trial *Trial, req *DryRunRequest, checks DryRunChecks) error {
-	if plugin, err := loader.Builtin(ctx, trial.SHA256); err != nil || plugin != "join" {
+	if plugin, err := loader.Builtin(ctx, trial.SHA256); err != nil || !builtin.Describe(plugin, trial.Stage.Config).Is(builtin.Joins) {
 		return err
 	}
 	if err := checks.AllowDecoding(ctx, req.Records); err != nil {

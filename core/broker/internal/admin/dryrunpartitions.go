@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -54,7 +55,7 @@ func repartitions(ctx context.Context, loader *transform.Loader, trial *Trial) (
 		placement := transform.Placement{Loader: loader, Image: image, Graph: flows.Of(image)}
 		scattered = source.Grown() || placement.Scattered(ctx, trial.Topic)
 	}
-	grouping, _ := shuffle.Analyze([]shuffle.Stage{{Plugin: plugin, Config: trial.Stage.Config, Stateful: true}}, scattered)
+	grouping, _ := shuffle.Analyze([]shuffle.Stage{{Traits: builtin.Describe(plugin, trial.Stage.Config), Stateful: true}}, scattered)
 	return grouping.Regroups, nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -52,7 +53,7 @@ func (g groupings) analyze(
 			a.Grouping = order
 		}
 	}
-	a.needsFlow = a.Stateful || a.Orders || readsTables(stages) || shuffle.Has(described, "rekey") || shuffle.Has(described, "")
+	a.needsFlow = a.Stateful || a.Orders || readsTables(stages) || shuffle.Has(described, builtin.SetsKeys|builtin.Unknown)
 	return a, nil
 }
 
@@ -246,7 +247,7 @@ func (svc *Derivations) agreesOnFlow(ctx context.Context, a *analysis) (bool, er
 		}
 		a.KeyValues = false
 	}
-	if shuffle.Has(a.stages, "aggregate") {
+	if shuffle.Has(a.stages, builtin.Aggregates) {
 		if agreed, err := svc.Changes.AgreeUnlessHeld(ctx, metadata.WindowsVersion); agreed || err != nil {
 			return agreed, err
 		}

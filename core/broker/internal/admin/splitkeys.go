@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/internal/lookup"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
@@ -52,11 +53,11 @@ func (s *SplitKeys) Found(image *metadata.Image, d *metadata.Derivation) bool {
 	ctx, cancel := context.WithTimeout(s.Lifetime, sampleWait)
 	defer cancel()
 	stages, _ := s.Loader.ShuffleStages(ctx, image, d.Stages) // the derivation reports the error
-	sample := keySample{unpack: s.Unpack, keyless: shuffle.Has(stages, "aggregate"), since: math.MinInt64}
+	sample := keySample{unpack: s.Unpack, keyless: shuffle.Has(stages, builtin.Aggregates), since: math.MinInt64}
 	if d.StartFrom != metadata.StartEarliest { // it may not have read older records
 		sample.since = d.UpdatedAt.UnixMilli()
 	}
-	if sample.keyless || shuffle.Has(stages, "unique") {
+	if sample.keyless || shuffle.Has(stages, builtin.Deduplicates) {
 		sample.take(ctx, s.Log, image.Topic(d.Topic))
 	}
 	if s.findings == nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/internal/transforms/resume"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -26,8 +27,8 @@ const chooseStage = "choose the first stage to run with from_stage (--from-stage
 // redacts reports whether one of some stages is a built-in plugin that rejects what it cannot redact, or may be one.
 func (r *replay) redacts(ctx context.Context, image *metadata.Image, stages ...metadata.Stage) bool {
 	return slices.ContainsFunc(stages, func(s metadata.Stage) bool {
-		plugin, err := r.Writer.Loader.Builtin(ctx, image.Module(s.Module, s.Version).SHA256)
-		return err != nil || plugin == "redact" || plugin == "pii"
+		traits, err := r.Writer.Loader.Describe(ctx, image, s)
+		return err != nil || traits.Is(builtin.Redacts)
 	})
 }
 

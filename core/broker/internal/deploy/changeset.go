@@ -9,6 +9,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -54,15 +55,14 @@ type changeset struct {
 // version is one of the two flows.
 type version struct {
 	*metadata.Image
-	graph *flow.Graph
-	// plugin returns the built-in plugin of a stage, or "".
-	plugin func(metadata.Stage) string
+	graph  *flow.Graph
+	traits func(metadata.Stage) *builtin.Traits
 }
 
 func (s *Service) versionOf(ctx context.Context, image *metadata.Image) version {
-	return version{image, flows.Of(image), func(stage metadata.Stage) string {
-		name, _ := s.Derivations.Transforms.Loader.Builtin(ctx, image.Module(stage.Module, stage.Version).SHA256)
-		return name // an unavailable module is an unknown one
+	return version{image, flows.Of(image), func(stage metadata.Stage) *builtin.Traits {
+		traits, _ := s.Derivations.Transforms.Loader.Describe(ctx, image, stage)
+		return traits // an unavailable module is an unknown one
 	}}
 }
 

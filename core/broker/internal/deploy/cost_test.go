@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -54,7 +55,7 @@ func switchAllocations(t *testing.T, count int, define flowCommands) float64 {
 	}
 	versionOf := func(image *metadata.Image) version {
 		graph := metadata.FlowOf(image, func(hash string) string { return plugins[hash] }).Graph()
-		return version{image, graph, func(s metadata.Stage) string { return s.Module }}
+		return version{image, graph, func(s metadata.Stage) *builtin.Traits { return builtin.Describe(s.Module, s.Config) }}
 	}
 	return testing.AllocsPerRun(1, func() {
 		after, err := draft.applyTo(before)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -32,7 +33,7 @@ func (s *changeset) movedToStandby(n flow.Node) string {
 			rule := metadata.HidingRule{Path: r.path, Detects: r.detects}
 			return standby.enforce(rule) && !now.enforce(rule)
 		})
-		losesStage := slices.ContainsFunc(old.hiding(slices.Concat(concealers, filters)), func(e effect) bool {
+		losesStage := slices.ContainsFunc(old.hiding(builtin.Conceals|builtin.Filters), func(e effect) bool {
 			return slices.ContainsFunc(standby, e.equals) && !now.enforce(metadata.HidingRule{Module: e.name()})
 		})
 		if topic != n && (losesRule || losesStage) {

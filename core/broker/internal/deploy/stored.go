@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -123,9 +124,9 @@ func (w *rewrite) exposureAt(reader flow.Node) exposure {
 		return exposure{}
 	}
 	old, now := w.before.effects(reader), w.after.effects(reader)
-	hiders, relevant := concealers, func(e effect) bool { return len(e.tables) > 0 }
+	hiders, relevant := builtin.Conceals, func(e effect) bool { return len(e.tables) > 0 }
 	if direct {
-		hiders, relevant = slices.Concat(concealers, filters), func(e effect) bool { return !slices.Contains(redactors, e.plugin) }
+		hiders, relevant = builtin.Conceals|builtin.Filters, func(e effect) bool { return !e.Is(builtin.Redacts) }
 	}
 	// A reader that selects further fields shows only what the writer has left in them.
 	similar := func(a, b effect) bool { return a.selectsWithin(b) || b.selectsWithin(a) }
@@ -139,7 +140,7 @@ func (w *rewrite) exposureAt(reader flow.Node) exposure {
 		lost = ""
 	}
 	moved := w.movedTo(old, now)
-	gained := w.now.hiddenBeyond(w.old, concealers, effect.selectsWithin)
+	gained := w.now.hiddenBeyond(w.old, builtin.Conceals, effect.selectsWithin)
 	switch {
 	case lost != "":
 		return exposure{risk: exposing(lost), evident: evident}
@@ -147,7 +148,7 @@ func (w *rewrite) exposureAt(reader flow.Node) exposure {
 		return exposure{risk: "would repeat the stage " + moved}
 	case !c.existed || !old.those(relevant).equal(now.those(relevant)) || reader.Kind == flow.View && w.before.topicOf(reader).ID != source.ID:
 		if direct { // the reader may hide the same
-			gained = w.now.hiddenBeyond(slices.Concat(w.old, now), concealers, effect.selectsWithin)
+			gained = w.now.hiddenBeyond(slices.Concat(w.old, now), builtin.Conceals, effect.selectsWithin)
 		}
 		return exposure{risk: exposing(gained)}
 	}
@@ -166,8 +167,7 @@ func exposing(hidden string) string {
 func (w *rewrite) movedTo(old, now effects) string {
 	for _, e := range w.old {
 		repeats := func(other effect) bool {
-			return other.plugin == e.plugin && other.hash == e.hash &&
-				(e.plugin == "" || e.plugin == "redact" && overlaps(selection(e.settings()["hash"]), selection(other.settings()["hash"])))
+			return other.Plugin == e.Plugin && other.hash == e.hash && (e.Is(builtin.Unknown) || slices.ContainsFunc(e.Masks, other.hashesAgain))
 		}
 		if slices.ContainsFunc(now, repeats) && !slices.ContainsFunc(old, repeats) && !slices.ContainsFunc(w.now, repeats) {
 			return e.module
@@ -176,8 +176,9 @@ func (w *rewrite) movedTo(old, now effects) string {
 	return ""
 }
 
-func overlaps(a, b []string) bool {
-	return slices.ContainsFunc(a, func(text string) bool { return slices.Contains(b, text) })
+// hashesAgain reports whether the stage would hash the hash that a mask has left.
+func (e effect) hashesAgain(m builtin.Mask) bool {
+	return m.Hashes && slices.ContainsFunc(e.Masks, func(own builtin.Mask) bool { return own.Hashes && own.Text == m.Text })
 }
 
 // replacedBy returns the stages of the deleted steps at or below the source of a new reader, and those of the reader and

@@ -11,6 +11,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -46,12 +47,12 @@ func (w *rewrite) movedRules(old, now effects) (rules []metadata.HidingRule) {
 			rules = append(rules, rule)
 		}
 	}
-	hiders := slices.Concat(concealers, filters)
+	hiders := builtin.Conceals | builtin.Filters
 	hidesMore := w.now.hiddenBeyond(w.old, hiders, effect.selectsWithin) != ""
 	for _, e := range old.hiding(hiders) {
 		rule := metadata.HidingRule{Module: e.name()}
 		kept := slices.ContainsFunc(now, func(other effect) bool { return other.equals(e) || other.selectsWithin(e) })
-		mayHide := e.plugin == "" || slices.Contains(reshapers, e.plugin) || hidesMore
+		mayHide := e.Is(builtin.Unknown|builtin.Reshapes) || hidesMore
 		if !kept && mayHide || slices.ContainsFunc(w.now, e.equals) && !slices.ContainsFunc(w.old, e.equals) {
 			rule.Revised = !kept && now.enforce(rule)
 			rules = append(rules, rule)
@@ -60,7 +61,7 @@ func (w *rewrite) movedRules(old, now effects) (rules []metadata.HidingRule) {
 	return rules
 }
 
-func (e effect) name() string { return cmp.Or(e.plugin, e.module) }
+func (e effect) name() string { return cmp.Or(e.Plugin, e.module) }
 
 func (es effects) enforce(r metadata.HidingRule) bool {
 	if r.Module != "" {

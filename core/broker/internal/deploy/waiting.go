@@ -2,14 +2,12 @@ package deploy
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
@@ -32,10 +30,6 @@ type keptState struct {
 	allowed    bool      // the request accepts the mixture
 }
 
-// admissionSettings are the settings of join and aggregate that only decide which further records are accepted. A paused derivation
-// can need a change of those.
-var admissionSettings = []string{"grace", "max_lag", "max_ahead", "max_matches", "late", "late_topic", "on_invalid", "on_missing"}
-
 // findKeptStates must precede assumeRoutes, because assumed routes lead nearly everywhere.
 func (s *changeset) findKeptStates() {
 	for _, d := range s.after.Derivations() {
@@ -46,8 +40,8 @@ func (s *changeset) findKeptStates() {
 		was := s.before.identifiedStages(n)
 		for now, stage := range s.after.identifiedStages(n) {
 			old := slices.IndexFunc(was, func(other metadata.Stage) bool { return other.StateName == stage.StateName })
-			plugin := s.after.plugin(stage)
-			if stage.StateName == "" || plugin == "unique" { // it writes nothing from its state
+			traits := s.after.traits(stage)
+			if stage.StateName == "" || traits.Is(builtin.Deduplicates) { // it writes nothing from its state
 				continue
 			}
 			if old < 0 {
@@ -55,8 +49,7 @@ func (s *changeset) findKeptStates() {
 				continue
 			}
 			kept := keptState{derivation: n, stage: was[old], renamed: stage.ID != was[old].ID}
-			kept.waits = plugin == "join" || plugin == "aggregate" &&
-				shuffle.UsesTime([]shuffle.Stage{{Plugin: plugin, Stateful: true, Config: was[old].Config}})
+			kept.waits = builtin.Describe(traits.Plugin, was[old].Config).Waits()
 			if kept.cause = s.surroundings(n, old, now).cause(kept.waits); kept.cause != (flow.Node{}) {
 				s.kept = append(s.kept, kept)
 			}
@@ -73,7 +66,7 @@ func (s *changeset) mustBeEmpty(n flow.Node) bool {
 func (v version) identifiedStages(n flow.Node) []metadata.Stage {
 	var c metadata.PutDerivation
 	for _, s := range v.stages(n) {
-		if plugin := v.plugin(s); plugin == "join" || plugin == "aggregate" {
+		if v.traits(s).Is(builtin.EmitsState) {
 			c.Stateful = append(c.Stateful, metadata.ModuleRef(s.Module, s.Version))
 		}
 	}
@@ -152,12 +145,8 @@ func (v version) outputEffects(n flow.Node) effects {
 		if e.onError != abi.OnErrorSkip {
 			e.onError = ""
 		}
-		if e.plugin == "join" || e.plugin == "aggregate" {
-			e.onError = "" // even skip alters no record in the state, and it can end a pause
-			settings := map[string]any{}
-			maps.Copy(settings, e.settings())
-			maps.DeleteFunc(settings, func(name string, _ any) bool { return slices.Contains(admissionSettings, name) })
-			e.config, _ = json.Marshal(settings) // it has been read as JSON
+		if e.Is(builtin.EmitsState) {
+			e.onError, e.config = "", e.StateConfig // even skip alters no record in the state, and it can end a pause
 		}
 	}
 	return all
@@ -165,11 +154,11 @@ func (v version) outputEffects(n flow.Node) effects {
 
 // cause returns a step whose change requires the state to be empty, or the zero Node.
 func (s surroundings) cause(waits bool) flow.Node {
-	if s.own.old[0].plugin != "" && !s.own.old.equal(s.own.now) {
+	if !s.own.old[0].Is(builtin.Unknown) && !s.own.old.equal(s.own.now) {
 		return s.own.step
 	}
 	counted := func(es effects) effects {
-		return es.those(func(e effect) bool { return waits || slices.Contains(redactors, e.plugin) })
+		return es.those(func(e effect) bool { return waits || e.Is(builtin.Redacts) })
 	}
 	for _, r := range slices.Concat(s.earlier, s.later) {
 		if r.step.Kind != flow.View && !counted(r.old).equal(counted(r.now)) { // a view shows stored records, whenever they were written
@@ -179,7 +168,7 @@ func (s surroundings) cause(waits bool) flow.Node {
 	// Any stage that can hide a field counts as a mask if it may have moved before the state.
 	if slices.ContainsFunc(s.earlier, func(r revision) bool { return !r.old.equal(r.now) }) {
 		for _, r := range s.later {
-			if r.old.hiddenBeyond(r.now, concealers, effect.selectsWithin) != "" {
+			if r.old.hiddenBeyond(r.now, builtin.Conceals, effect.selectsWithin) != "" {
 				return r.step
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -21,12 +22,8 @@ var joinStatuses = []string{"waiting", "matched", "unmatched"}
 
 // isJoin reports whether a stage is the plugin join.
 func (r *Reader) isJoin(ctx context.Context, stage metadata.Stage) (bool, error) {
-	module := r.Loader.Image().Module(stage.Module, stage.Version)
-	if module == nil {
-		return false, nil
-	}
-	plugin, err := r.Loader.Builtin(ctx, module.SHA256)
-	return plugin == "join", err
+	traits, err := r.Loader.Describe(ctx, r.Loader.Image(), stage)
+	return traits.Is(builtin.Joins), err
 }
 
 // joinEntry decodes an entry of the plugin join. inputs are the topics of the derivation.

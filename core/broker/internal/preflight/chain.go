@@ -10,6 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
@@ -126,7 +127,7 @@ func (k *check) runChain(ctx context.Context, spec transform.Spec, input []batch
 		}
 		s := k.newStage(ctx, trial, k.formatOf(ctx, recordsOf(input), expected))
 		s.afterSplit = split
-		s.afterJoin = slices.ContainsFunc(stages, func(earlier *stage) bool { return earlier.builtin == "join" })
+		s.afterJoin = slices.ContainsFunc(stages, func(earlier *stage) bool { return earlier.traits.Is(builtin.Joins) })
 		if k.observes {
 			s.fields = observe(recordsOf(input))
 		}
@@ -192,8 +193,7 @@ func (s *stage) reportRuns(ctx context.Context) {
 // consequence says what would become of the records that the stage fails on or rejects, and what to do.
 func (s *stage) consequence(failed bool) string {
 	fix := "; correct the stage"
-	reshapes := slices.Contains([]string{"lookup", "enrich", "rename", "project", "compute"}, s.builtin)
-	if failed && s.Stage.Decode && s.Stage.Encode == "" && reshapes {
+	if failed && s.Stage.Decode && s.Stage.Encode == "" && s.traits.Is(builtin.AddsFields) {
 		fix = "; set encode if the output needs another schema, or correct the stage"
 	}
 	switch policy := s.Stage.OnError; {

@@ -67,7 +67,7 @@ func (s *stage) observe(run *admin.TrialRun) {
 
 // configuredRoutes returns the other topics that the configuration of a built-in plugin names.
 func (s *stage) configuredRoutes() []string {
-	return slices.DeleteFunc(builtin.Routes(s.builtin, s.Stage.Config), func(topic string) bool {
+	return slices.DeleteFunc(slices.Clone(s.traits.Destinations), func(topic string) bool {
 		return topic == s.Output || topic == s.Topic && s.Place == abi.PlaceView
 	})
 }
@@ -114,7 +114,7 @@ func (s *stage) checkExists(ctx context.Context, topic string) {
 func (s *stage) checkSchemas(ctx context.Context, d *destination, out format) {
 	config, _ := s.check.config(ctx, d.topic)
 	if source, _ := s.check.config(ctx, s.Topic); config.KeySubject != "" && s.records == 0 &&
-		(s.First && source.KeySubject == "" || s.setsKeys()) {
+		(s.First && source.KeySubject == "" || s.traits.Is(builtin.SetsKeys)) {
 		s.findings.add("topic %q requires a key schema of subject %q, but nothing gives the output's keys a schema; "+
 			"require it of the source too and keep the keys, or write to a topic that requires none", d.topic, config.KeySubject)
 	}

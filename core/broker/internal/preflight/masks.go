@@ -23,7 +23,7 @@ type masks []mask
 
 func (c *Checker) masksOf(ctx context.Context, stages []metadata.Stage) (all masks) {
 	for i, s := range stages {
-		for _, f := range builtin.Masks(c.plugin(ctx, s), s.Config) {
+		for _, f := range c.traits(ctx, s).Masks {
 			all = append(all, mask{i, f.Path})
 		}
 	}
@@ -122,11 +122,10 @@ func (m mask) matchedIn(runs map[string][]*stage) bool {
 // then say nothing about it.
 func (t *tracer) consumes(ctx context.Context, active []metadata.Stage, p schema.Path) bool {
 	return slices.ContainsFunc(active, func(s metadata.Stage) bool {
-		plugin := t.plugin(ctx, s)
-		removes := func(f builtin.Field) bool { return f.Setting == "remove" && masks{{Path: f.Path}}.cover(p) }
-		moves := builtin.Describe(plugin, s.Config).Value
-		origins, _ := moves.Origins(p.Readings[len(p.Readings)-1:])
-		return slices.ContainsFunc(builtin.Masks(plugin, s.Config), removes) ||
+		traits := t.traits(ctx, s)
+		removes := func(m builtin.Mask) bool { return m.Removes && masks{{Path: m.Path}}.cover(p) }
+		origins, _ := traits.Value.Origins(p.Readings[len(p.Readings)-1:])
+		return slices.ContainsFunc(traits.Masks, removes) ||
 			!slices.ContainsFunc(origins, func(keys []string) bool { return slices.Equal(keys, p.Readings[len(p.Readings)-1]) })
 	})
 }

@@ -74,7 +74,7 @@ func (c *Checker) Problems(ctx context.Context) (all []api.FlowProblem) {
 
 // bypasses describes the writers that go past a write pipeline which may hide something.
 func (c *Checker) bypasses(ctx context.Context, graph *flow.Graph, n flow.Node) (found []string) {
-	conceals := func(s metadata.Stage) bool { return builtin.MayConceal(c.plugin(ctx, s)) }
+	conceals := func(s metadata.Stage) bool { return c.traits(ctx, s).Is(builtin.Redacts | builtin.Conceals) }
 	if n.Kind != flow.Pipeline || !slices.ContainsFunc(specOf(c.Image(), n).Stages, conceals) {
 		return nil
 	}
@@ -128,7 +128,7 @@ func (m mistake) in(spec transform.Spec, noun string) string {
 // output.
 func (c *Checker) routesToSource(ctx context.Context, spec transform.Spec) (found []mistake) {
 	for i, s := range spec.Stages {
-		for _, topic := range builtin.Routes(c.plugin(ctx, s), s.Config) {
+		for _, topic := range c.traits(ctx, s).Destinations {
 			reads := slices.ContainsFunc(inputsOf(spec), func(in metadata.Input) bool { return in.Topic == topic })
 			if reads && spec.Place == abi.PlaceDerivation && topic != spec.Output {
 				found = append(found, mistake{i, fmt.Sprintf("a derivation cannot route to its source %q; "+

@@ -28,23 +28,13 @@ var quotedKey = regexp.MustCompile(`\['[^']*'\]|\["[^"]*"\]`)
 
 // checkPaths reports the paths in the configuration of a built-in plugin that match nothing.
 func (s *stage) checkPaths(ctx context.Context) {
-	var paths []schema.Path
-	for _, field := range builtin.Fields(s.builtin, s.Stage.Config) {
-		paths = append(paths, field.Path)
-		if s.builtin == "redact" || s.builtin == "pii" {
-			s.checkSpelling(field.Text)
-		}
+	for _, m := range s.traits.Masks {
+		s.checkSpelling(m.Text)
 	}
-	for _, condition := range builtin.Conditions(s.builtin, s.Stage.Config) {
-		for _, operand := range builtin.ValueOperands(s.builtin, condition) {
-			if path, err := schema.ParsePath(operand); err == nil && operand != "value" {
-				paths = append(paths, path)
-			}
-		}
-	}
+	paths := slices.Clone(s.traits.Fields)
 	for _, in := range s.Inputs {
-		if s.builtin == "join" && in.Topic == s.Topic {
-			paths = append(paths, builtin.DescribeJoin(in.Topic, in.Key).Paths...)
+		if s.traits.Is(builtin.Joins) && in.Topic == s.Topic {
+			paths = append(paths, s.traits.ForInput(in.Topic, in.Key).Fields...)
 		}
 	}
 	if s.input.framed && len(paths) > 0 {

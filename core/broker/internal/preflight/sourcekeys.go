@@ -97,16 +97,12 @@ func (k keyTrail) follow(ctx context.Context, e flow.Edge, moves []schema.Mappin
 		in = spec.Inputs[i]
 	}
 	for _, s := range spec.Stages {
-		plugin := k.plugin(ctx, s)
-		if mayReplaceKey(plugin, s, in) {
+		traits := k.traits(ctx, s).ForInput(in.Topic, in.Key)
+		if traits.Is(builtin.Unknown) && !s.KeepsKeys || traits.Is(builtin.SetsKeys) || len(traits.KeyPaths) > 0 {
 			return nil
 		}
-		hidden = hidden || plugin == "redact" && k.redacts(s, moves)
-		described := builtin.Describe(plugin, s.Config)
-		if plugin == "join" {
-			described = builtin.DescribeJoin(in.Topic, in.Key)
-		}
-		moves = append(slices.Clip(moves), described.Value)
+		hidden = hidden || traits.Is(builtin.Redacts) && !traits.Is(builtin.Searches) && k.redacts(traits.Masks, moves)
+		moves = append(slices.Clip(moves), traits.Value)
 	}
 	if hidden {
 		return []flow.Node{e.To}
@@ -119,22 +115,10 @@ func (k keyTrail) follow(ctx context.Context, e flow.Edge, moves []schema.Mappin
 	return steps
 }
 
-func mayReplaceKey(plugin string, s metadata.Stage, in metadata.Input) bool {
-	switch plugin {
-	case "":
-		return !s.KeepsKeys
-	case "join":
-		return in.Key != ""
-	case "aggregate":
-		return slices.ContainsFunc(builtin.Fields(plugin, s.Config), func(f builtin.Field) bool { return f.Setting == "by" })
-	}
-	return builtin.Describe(plugin, s.Config).SetsKeys
-}
-
-// redacts reports whether a stage of redact hides the field, wherever the moves have put it.
-func (k keyTrail) redacts(s metadata.Stage, moves []schema.Mapping) bool {
+// redacts reports whether the masks of a stage hide the field, wherever the moves have put it.
+func (k keyTrail) redacts(all []builtin.Mask, moves []schema.Mapping) bool {
 	var paths [][]string
-	for _, f := range builtin.Masks("redact", s.Config) {
+	for _, f := range all {
 		paths = append(paths, f.Readings...)
 	}
 	for _, m := range slices.Backward(moves) {

@@ -2,7 +2,6 @@ package preflight
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
@@ -15,7 +14,7 @@ import (
 type stage struct {
 	*admin.Trial
 	check      *check
-	builtin    string // the name of the built-in plugin; empty for any other module
+	traits     *builtin.Traits
 	input      format
 	afterJoin  bool
 	afterSplit bool // its input has several records with the key of one source record
@@ -34,7 +33,7 @@ type stage struct {
 
 func (k *check) newStage(ctx context.Context, trial *admin.Trial, input format) *stage {
 	plugin, _ := k.Modules.Loader.Builtin(ctx, trial.SHA256) // a draft that is not stored is no built-in plugin
-	return &stage{Trial: trial, check: k, builtin: plugin, input: input, counted: map[string]bool{}}
+	return &stage{Trial: trial, check: k, traits: builtin.Describe(plugin, trial.Stage.Config), input: input, counted: map[string]bool{}}
 }
 
 // examineInput compares the stage's settings with the values that it gets.
@@ -52,22 +51,12 @@ func (s *stage) examineOutput(ctx context.Context) {
 	}
 }
 
-// parsesValues reports whether the stage looks into values. A condition on a header gets values only to recognize
-// tombstones.
-func (s *stage) parsesValues() bool {
-	if conditions := builtin.Conditions(s.builtin, s.Stage.Config); conditions != nil || s.builtin == "compute" {
-		return builtin.EditsValues(s.builtin, s.Stage.Config) ||
-			slices.ContainsFunc(conditions, func(c string) bool { return len(builtin.ValueOperands(s.builtin, c)) > 0 })
-	}
-	return s.ReadsValue && !builtin.IgnoresValues(s.builtin, s.Stage.Config)
-}
-
 func (s *stage) checkDecoding() {
 	switch {
-	case s.Stage.Encode != "" || s.builtin == "join": // it takes values with and without a schema
-	case s.input.framed && s.builtin == "unwrap":
+	case s.Stage.Encode != "" || s.traits.Is(builtin.Joins): // it takes values with and without a schema
+	case s.input.framed && s.traits.Envelopes != nil:
 		s.findings.add("the stage replaces a value by a part of it, which does not fit its schema; set encode=json or encode=subject:NAME")
-	case !s.Stage.Decode && s.input.framed && s.parsesValues():
+	case !s.Stage.Decode && s.input.framed && s.ReadsValue && !s.traits.IgnoresValues:
 		s.findings.add("the values have a registered schema, but the stage does not decode them and gets binary data; %s",
 			s.decodingRemedy("set decode=true"))
 	case s.Stage.Decode && s.input.plain && !s.input.assumed && !s.input.framed:
@@ -94,7 +83,7 @@ func (s *stage) output() format {
 		return format{framed: true}
 	case s.PlainOutputs || s.Stage.EncodesJSON():
 		return format{plain: true}
-	case s.Stage.Decode || s.builtin != "" || !s.ReadsValue:
+	case s.Stage.Decode || !s.traits.Is(builtin.Unknown) || !s.ReadsValue:
 		return s.input
 	case s.input.plain && !s.input.framed:
 		return format{plain: true, assumed: true}
@@ -104,13 +93,11 @@ func (s *stage) output() format {
 
 // sharesKeys reports whether a built-in split has given several outputs the same key.
 func (s *stage) sharesKeys() bool {
-	return s.builtin == "split" || s.afterSplit && s.builtin != "" && !s.setsKeys() && !s.PlainOutputs
+	return s.traits.Is(builtin.Splits) || s.afterSplit && !s.traits.Is(builtin.Unknown|builtin.SetsKeys) && !s.PlainOutputs
 }
 
-func (s *stage) setsKeys() bool { return builtin.Describe(s.builtin, s.Stage.Config).SetsKeys }
-
 func (s *stage) checkView() {
-	if s.builtin == "split" || s.splits {
+	if s.traits.Is(builtin.Splits) || s.splits {
 		s.findings.add("the stage splits records, but a view returns only the first part of each; use a derivation")
 	}
 	if routes := s.configuredRoutes(); len(routes) > 0 {

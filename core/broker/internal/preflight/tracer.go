@@ -49,12 +49,9 @@ func inputsOf(spec transform.Spec) []metadata.Input {
 	return []metadata.Input{{Topic: spec.Topic}}
 }
 
-// plugin returns the built-in plugin that a stage runs, or "".
-func (c *Checker) plugin(ctx context.Context, s metadata.Stage) (name string) {
-	if m := c.Image().Module(s.Module, s.Version); m != nil {
-		name, _ = c.Modules.Loader.Builtin(ctx, m.SHA256) // an unavailable module is an unknown one
-	}
-	return name
+func (c *Checker) traits(ctx context.Context, s metadata.Stage) *builtin.Traits {
+	traits, _ := c.Modules.Loader.Describe(ctx, c.Image(), s) // an unavailable module is an unknown one
+	return traits
 }
 
 // trace returns the input of each stage, followed by the output of the last. observed has what a dry run has shown of those
@@ -74,16 +71,12 @@ func (t *tracer) trace(ctx context.Context, spec transform.Spec, observed map[st
 	return all
 }
 
-func (t *tracer) output(ctx context.Context, s metadata.Stage, from metadata.Input, in *schema.FieldTree) (out *schema.FieldTree) {
-	if plugin := t.plugin(ctx, s); plugin == "join" {
-		out = in.Moved(builtin.DescribeJoin(from.Topic, from.Key).Value)
-	} else {
-		var rows *schema.FieldTree
-		for _, table := range s.Tables {
-			rows = rows.Union(t.stored(ctx, table))
-		}
-		out = builtin.Output(plugin, s.Config, in, rows)
+func (t *tracer) output(ctx context.Context, s metadata.Stage, from metadata.Input, in *schema.FieldTree) *schema.FieldTree {
+	var rows *schema.FieldTree
+	for _, table := range s.Tables {
+		rows = rows.Union(t.stored(ctx, table))
 	}
+	out := t.traits(ctx, s).ForInput(from.Topic, from.Key).Output(in, rows)
 	if s.OnError == abi.OnErrorSkip {
 		out = out.Union(in)
 	}

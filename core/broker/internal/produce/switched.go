@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
@@ -90,7 +91,7 @@ func (u *sequencedUnit) keepsRecordsWhole(ctx context.Context, version uint64) b
 		return false
 	}
 	stages, err := u.Loader.ShuffleStages(ctx, image, slices.Concat(old.Stages, current.Stages))
-	return err == nil && !shuffle.Has(stages, "split") && !shuffle.Has(stages, "")
+	return err == nil && !shuffle.Has(stages, builtin.Splits|builtin.Unknown)
 }
 
 // earlierRoutes is what a replaced plan does with a webhook.

@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	plugin = "filter"
+	plugin = builtin.Matcher
 	// label differs in metrics from a stored module of that name.
 	label = "built-in filter"
 	// maxConditionBytes leaves room for percent-encoding in the head of a request.
@@ -74,7 +74,7 @@ func (c Compiler) Compile(ctx context.Context, condition string) (*Filter, error
 	members := builtin.Members(hash, config)
 	codecs := c.Schemas.Codecs(serde.Stage{Members: members})
 	var decodeKeys func(context.Context, string, []record.Record) ([]record.Record, error)
-	if builtin.ReadsKey(plugin, config) {
+	if builtin.Describe(plugin, config).ReadsKey {
 		decodeKeys = c.Schemas.KeyDecoder(func(topic string) string { return topic + "-key" })
 	}
 	run, err := pipeline.Compile(metered(ctx), c.Engine, embedded{}, pipeline.Spec{

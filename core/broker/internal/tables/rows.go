@@ -12,7 +12,6 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/lookup"
 	"github.com/wasmill/wasmill/core/internal/schema/builtin"
-	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -143,11 +142,11 @@ func (r *Rows) table(ctx context.Context, name string) (*metadata.Topic, error) 
 // checkKeys refuses a view in which a built-in plugin changes keys. What other modules do is known only when they run.
 func (r *Rows) checkKeys(ctx context.Context, image *metadata.Image, view *metadata.View) error {
 	for _, s := range view.Stages {
-		plugin, err := r.Positions.Reader.Loader.Builtin(ctx, image.Module(s.Module, s.Version).SHA256)
+		traits, err := r.Positions.Reader.Loader.Describe(ctx, image, s)
 		if err != nil {
 			return errcode.New(errcode.ModuleUnavailable, "view %q: %w", view.Name, err)
 		}
-		if plugin != "" && (shuffle.Stage{Plugin: plugin, Config: s.Config}).MayChangeKeys() || builtin.Describe(plugin, s.Config).SetsKeys {
+		if traits.ChangesKeys && !traits.Is(builtin.Unknown) {
 			return errcode.New(errcode.InvalidRequest, "view %q changes keys, so its rows cannot be read by key; "+
 				"search the view, or derive a compacted topic with its stages", view.Name)
 		}

@@ -41,23 +41,23 @@ func TestLaterReleasesRecognizeTheCurrentPlugins(t *testing.T) {
 
 func TestFields(t *testing.T) {
 	for _, c := range []struct{ name, config, want string }{
-		{"redact", `{"mask":["a.b"],"remove":["c"],"key":"k"}`, "remove[[c]] mask[[a b]] "},
-		{"project", `{"fields":{"out":"in"}}`, "fields[[in]] "},
-		{"rename", `{"fields":{"in":"out"}}`, "fields[[in]] "},
-		{"aggregate", `{"by":"value.a","fields":["n"]}`, "by[[a]] fields[[n]] "},
-		{"aggregate", `{"distinct":["u"],"first":["value"],"last":["n"],"rank_by":"sum(n)"}`, "distinct[[u]] last[[n]] "},
-		{"aggregate", `{"rank_by":["value.a asc","timestamp","value.b desc"]}`, "rank_by[[a]] rank_by[[b]] "},
-		{"aggregate", `{"subtotals":{"by":"s","values":[1],"fields":["value"],"distinct":["u"]}}`, "subtotals.by[[s]] subtotals.fields[[value]] subtotals.distinct[[u]] "},
+		{"redact", `{"mask":["a.b"],"remove":["c"],"key":"k"}`, "[[c]] [[a b]] "},
+		{"project", `{"fields":{"out":"in"}}`, "[[in]] "},
+		{"rename", `{"fields":{"in":"out"}}`, "[[in]] "},
+		{"aggregate", `{"by":"value.a","fields":["n"]}`, "[[a]] [[n]] "},
+		{"aggregate", `{"distinct":["u"],"first":["value"],"last":["n"],"rank_by":"sum(n)"}`, "[[u]] [[n]] "},
+		{"aggregate", `{"rank_by":["value.a asc","timestamp","value.b desc"]}`, "[[a]] [[b]] "},
+		{"aggregate", `{"subtotals":{"by":"s","values":[1],"fields":["value"],"distinct":["u"]}}`, "[[s]] [[value]] [[u]] "},
 		{"dedupe", `{"by":"key"}`, ""},
 		{"convert", `{"to":"json","columns":["a"]}`, ""},
-		{"lookup", `{"table":"t","key":"value.a.b","into":"c","fields":["d"]}`, "key[[a b]] "},
-		{"lookup", `{"table":"t","key":{"id":"value.a","tenant":"value.b"}}`, "key[[a]] key[[b]] "},
+		{"lookup", `{"table":"t","key":"value.a.b","into":"c","fields":["d"]}`, "[[a b]] "},
+		{"lookup", `{"table":"t","key":{"id":"value.a","tenant":"value.b"}}`, "[[a]] [[b]] "},
 		{"lookup", `{"table":"t","key":"headers.a"}`, ""},
 		{"", `{"mask":["a"]}`, ""},
 	} {
 		got := ""
-		for _, f := range Fields(c.name, []byte(c.config)) {
-			got += fmt.Sprint(f.Setting, f.Readings, " ")
+		for _, f := range Describe(c.name, []byte(c.config)).Fields {
+			got += fmt.Sprint(f.Readings, " ")
 		}
 		if got != c.want {
 			t.Errorf("%s %s: got %q, want %q", c.name, c.config, got, c.want)
@@ -70,7 +70,7 @@ func TestLookupIgnoresValuesOnlyAsAListOfKeysOrHeaders(t *testing.T) {
 		`{"missing":"drop"}`: true, `{"key":"headers['a']"}`: true,
 		`{"key":"value"}`: false, `{"key":"value.a"}`: false, `{"into":"a"}`: false, `{"fields":["a"]}`: false,
 	} {
-		if got := IgnoresValues("lookup", []byte(config)); got != want {
+		if got := Describe("lookup", []byte(config)).IgnoresValues; got != want {
 			t.Errorf("%s: got %t", config, got)
 		}
 	}

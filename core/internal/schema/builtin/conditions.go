@@ -1,79 +1,62 @@
 package builtin
 
 import (
-	"encoding/json"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/wasmill/wasmill/core/internal/schema"
 )
 
-// Conditions returns the conditions of the plugins filter, route and cel, the expressions of compute, and nil for any other.
-func Conditions(plugin string, config []byte) []string {
-	if plugin == "compute" {
-		var s settings
-		_ = json.Unmarshal(config, &s) // the plugin refuses a wrong configuration
-		return computeExpressions(s)
+// testsTombstones matches a condition that can be false for the tombstone of a row that has passed.
+var testsTombstones = regexp.MustCompile(`\b(exists|null|headers|timestamp|partition)\b`)
+
+// test notes the conditions and destinations of filter, route or cel, and returns the tokens of the conditions.
+func (t *Traits) test(lex func(string) []string, s settings) (all []string) {
+	conditions := []string{s.text("keep")}
+	routes, _ := s["routes"].([]any)
+	for _, route := range routes {
+		route, _ := route.(map[string]any)
+		conditions = append(conditions, settings(route).text("when"))
+		t.routesTo(route, "to")
 	}
-	var settings struct {
-		Keep   string
-		Routes []struct{ When string }
+	t.routesTo(s, "otherwise")
+	t.IgnoresValues = true
+	for _, condition := range conditions {
+		found, _ := t.evaluate(lex, condition)
+		all = append(all, found...)
 	}
-	if plugin != "filter" && plugin != "route" && plugin != "cel" || json.Unmarshal(config, &settings) != nil {
-		return nil
+	if t.Tombstones != TombstonesDrop && slices.ContainsFunc(conditions, testsTombstones.MatchString) {
+		t.Tombstones = TombstonesEvaluate
 	}
-	conditions := []string{settings.Keep}
-	for _, r := range settings.Routes {
-		conditions = append(conditions, r.When)
-	}
-	return conditions
+	return all
 }
 
-const stringLiteral = `'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"`
+var keyOperand = regexp.MustCompile(`\bkey\b`)
 
-// A token of CEL is a string, or else a name with its members. A last member before a parenthesis is a method, and brackets
-// count only around a literal.
-var (
-	celToken = regexp.MustCompile(stringLiteral + `|[\w.]+(?:\[(?:` + stringLiteral + `|\d+)\][\w.]*)*\(?`)
-	celIndex = regexp.MustCompile(`\[\d+\]`)
-	celMacro = regexp.MustCompile(`\.(all|exists|exists_one|filter|map)\($`)
-)
-
-// ValueOperands returns the operands of a condition that are the value or one of its fields.
-func ValueOperands(plugin, condition string) (operands []string) {
-	if plugin != "cel" {
-		return slices.DeleteFunc(tokens(condition), func(t string) bool { return !isValueOperand(t) })
-	}
-	lists, list := map[string]string{}, "" // what the variables of macros range over; that of the next token
-	for _, token := range celToken.FindAllString(condition, -1) {
-		if list != "" {
-			lists[token], list = list, ""
+// evaluate notes what a condition or expression reads. It returns its tokens, and the part of t.Paths that it has added.
+func (t *Traits) evaluate(lex func(string) []string, text string) ([]string, []schema.Path) {
+	all, compared, first := lex(text), comparedOperands(lex, text), len(t.Paths)
+	t.ReadsKey = t.ReadsKey || keyOperand.MatchString(text)
+	for _, operand := range all {
+		if !isValueOperand(operand) {
 			continue
 		}
-		macro := celMacro.MatchString(token)
-		if strings.HasSuffix(token, "(") {
-			token = token[:max(0, strings.LastIndexByte(token, '.'))]
-		}
-		if end := strings.IndexAny(token, ".["); end > 0 && lists[token[:end]] != "" {
-			token = lists[token[:end]] + token[end:]
-		}
-		token = celIndex.ReplaceAllString(token, "")
-		if macro {
-			list = token
-		}
-		if isValueOperand(token) {
-			operands = append(operands, token)
+		t.IgnoresValues = false
+		if path, err := schema.ParsePath(operand); err == nil && !isWholeValue(operand) {
+			t.Fields = append(t.Fields, path)
+			path.Readings = path.Readings[len(path.Readings)-1:] // the root is mandatory
+			path.Use, path.Compares = schema.Read, compared[operand]
+			t.Paths = append(t.Paths, path)
 		}
 	}
-	return operands
+	return all, t.Paths[first:]
 }
 
 // presenceTest matches a string, or else a test of whether an operand exists or is null.
 var presenceTest = regexp.MustCompile(`(?s)` + stringLiteral + `|\bhas\(` + namePath + `\)|` + namePath + `(?:\s+exists|\s*[=!]=\s*null)\b`)
 
-// comparedOperands returns the operands whose content a condition uses.
-func comparedOperands(plugin, condition string) map[string]bool {
+// comparedOperands returns the tokens whose content a condition uses.
+func comparedOperands(lex func(string) []string, condition string) map[string]bool {
 	rest := presenceTest.ReplaceAllStringFunc(condition, func(match string) string {
 		if isString(match) {
 			return match
@@ -81,29 +64,30 @@ func comparedOperands(plugin, condition string) map[string]bool {
 		return " true "
 	})
 	compared := map[string]bool{}
-	for _, text := range ValueOperands(plugin, rest) {
+	for _, text := range lex(rest) {
 		compared[text] = true
 	}
 	return compared
 }
 
-// conditionPaths returns the fields of the value that the conditions of a plugin test.
-func conditionPaths(plugin string, config []byte) (paths []schema.Path) {
-	for _, condition := range Conditions(plugin, config) {
-		paths = append(paths, operandPaths(plugin, condition)...)
+// testedMembers returns nil if a condition may depend on the whole value, or has a regular expression or a replacement,
+// whose cost has no useful bound.
+func testedMembers(tokens []string) (names []string) {
+	for _, t := range tokens {
+		if slices.Contains([]string{"matches", "extract", "replace", "replaceRegex"}, t) {
+			return nil
+		}
+		if !isValueOperand(t) {
+			continue
+		}
+		found := firstMember.FindStringSubmatch(t)
+		if found == nil {
+			return nil
+		}
+		names = append(names, found[1]+found[2]+found[3])
 	}
-	return paths
+	return names
 }
 
-// operandPaths returns the fields of the value that one condition or expression reads.
-func operandPaths(plugin, condition string) (paths []schema.Path) {
-	compared := comparedOperands(plugin, condition)
-	for _, operand := range ValueOperands(plugin, condition) {
-		if path, err := schema.ParsePath(operand); err == nil && !isWholeValue(operand) {
-			path.Readings = path.Readings[len(path.Readings)-1:] // the root is mandatory
-			path.Compares = compared[operand]
-			paths = append(paths, path)
-		}
-	}
-	return paths
-}
+// firstMember matches an operand whose first key is plain ASCII, or is in quotes and has no escapes.
+var firstMember = regexp.MustCompile(`^(?:value|\$)(?:\.([\w$@-]+)|\['([^'\\]*)'\]|\["([^"\\]*)"\])(?:$|[.\[])`)

@@ -7,6 +7,8 @@ import (
 	"testing"
 )
 
+var lexers = map[string]func(string) []string{"filter": tokens, "route": tokens, "cel": celOperands}
+
 func TestValueOperands(t *testing.T) {
 	for _, c := range []struct {
 		plugin, condition string
@@ -21,7 +23,8 @@ func TestValueOperands(t *testing.T) {
 		{"cel", `has(value.a) && key.startsWith('value.no')`, []string{"value.a"}},
 		{"cel", `value['a b'].c[0].d == 1 && value.l.all(x, x.m.exists(y, y.n > x))`, []string{"value['a b'].c.d", "value.l", "value.l.m", "value.l.m.n"}},
 	} {
-		if got := ValueOperands(c.plugin, c.condition); !slices.Equal(got, c.want) {
+		got := slices.DeleteFunc(lexers[c.plugin](c.condition), func(token string) bool { return !isValueOperand(token) })
+		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", c.condition, got, c.want)
 		}
 	}
@@ -38,7 +41,7 @@ func TestConditionsCompareFieldsUnlessTheyTestOnlyTheirPresence(t *testing.T) {
 		{"cel", `has(value.a) && value.b != null && value.l.exists(x, x.t > 1)`, []string{"value.l", "value.l.t"}},
 	} {
 		var got []string
-		for _, path := range operandPaths(c.plugin, c.condition) {
+		for _, path := range Describe(c.plugin, fmt.Appendf(nil, `{"keep":%q}`, c.condition)).Paths {
 			if path.Compares {
 				got = append(got, path.Text)
 			}
@@ -56,7 +59,7 @@ func TestDescriptionGrowsWithTheCondition(t *testing.T) {
 			keep = append(keep, fmt.Sprintf("(value.shop%d exists and value.total > %d)", i, i))
 		}
 		config := fmt.Appendf(nil, `{"keep":%q}`, strings.Join(keep, " or "))
-		return uint64(testing.AllocsPerRun(1, func() { Describe("filter", config) }))
+		return uint64(testing.AllocsPerRun(1, func() { describe("filter", config) }))
 	}
 	if few, many := allocated(100), allocated(1000); many > 11*few || many > 1000*100 {
 		t.Errorf("100 clauses take %d allocations, and 1000 take %d", few, many)

@@ -8,6 +8,8 @@ import (
 // A token of compute, filter or route is a string, a number, a name with its members, or another character. This must agree
 // with plugins/expr/src/lexer.rs, where a dash belongs to a word unless it comes first.
 const (
+	stringLiteral = `'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"`
+
 	letter = `[^\x00-\x7f\pZ\x{85}]|[\w$@]`
 	word   = `(?:` + letter + `)(?:` + letter + `|-)*`
 	spaces = `[\s\v\pZ\x{85}]*`

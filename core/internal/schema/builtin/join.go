@@ -1,20 +1,27 @@
 package builtin
 
-import (
-	"encoding/json"
+import "github.com/wasmill/wasmill/core/internal/schema"
 
-	"github.com/wasmill/wasmill/core/internal/schema"
-)
+// joinHotKey is the code with which join rejects a record that has too many partners.
+const joinHotKey = 5
 
-// JoinHotKey is the code with which the plugin join rejects a record that has too many partners.
-const JoinHotKey = 5
+func join(t *Traits, s settings) {
+	t.Role, t.UsesWholeValue, t.PauseCode = Joins|Reshapes|MayRoute, true, joinHotKey
+	t.Span = 2*Milliseconds(s.text("within")) + Milliseconds(s.text("before")) + Milliseconds(s.text("after"))
+	t.Undescribed = !s.hasOnly(
+		"type", "within", "before", "after", "grace", "max_lag", "unique", "late", "late_topic", "max_matches", "on_missing", "on_invalid")
+	t.emitsState(s)
+}
 
-// DescribeJoin describes what the plugin join does with the values of one input. key is empty for the record's key.
-func DescribeJoin(topic, key string) Plugin {
-	p := Plugin{Value: schema.Mapping{Moves: []schema.Move{{To: []string{topic}, From: schema.Stay.From}}}}
-	if key != "" {
-		config, _ := json.Marshal(map[string]string{"by": key}) // only strings
-		p.Paths = Describe("unique", config).Paths
+// ForInput returns the traits for the records of one input of a derivation. key is empty for the record's key.
+func (t *Traits) ForInput(topic, key string) *Traits {
+	if !t.Is(Joins) {
+		return t
 	}
-	return p
+	one := *t
+	one.Paths, one.Fields, one.Value.Moves = nil, nil, []schema.Move{{To: []string{topic}, From: schema.Stay.From}}
+	one.KeyPaths = one.compare(rootedPaths(key))
+	one.Copies = []Copy{{From: readingsOf(one.KeyPaths), ToOutside: true}}
+	one.Output = func(in, _ *schema.FieldTree) *schema.FieldTree { return in.Moved(one.Value) }
+	return &one
 }

@@ -50,7 +50,7 @@ func (s *search) describe(n flow.Node) *resource {
 		return nil
 	}
 	if r.hidden {
-		unknown := stage{owner: n}
+		unknown := newStage(n, metadata.Stage{}, "")
 		for _, e := range s.Graph.Into(n) {
 			if e.Kind == flow.Lookup {
 				unknown.Tables = append(unknown.Tables, e.From.Name)

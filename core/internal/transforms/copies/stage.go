@@ -1,47 +1,34 @@
 package copies
 
 import (
-	"encoding/json"
-	"regexp"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
-// described lists the built-in plugins whose effect on the field is known here. Any other module may copy it anywhere.
-var described = []string{
-	"aggregate", "cast", "cel", "compute", "convert", "dedupe", "enrich", "filter", "join", "lookup", "pass", "pii", "project",
-	"redact", "rekey", "rename", "route", "sample", "split", "unique", "unwrap", "validate",
-}
-
-// stage is a stage of the resource owner.
+// stage is a stage of the resource owner. One with the role Unknown may copy the field anywhere.
 type stage struct {
 	metadata.Stage
-	builtin.Plugin
-	owner    flow.Node
-	plugin   string // empty unless it is in described
-	settings map[string]any
+	*builtin.Traits
+	owner flow.Node
 }
 
 func newStage(owner flow.Node, definition metadata.Stage, plugin string) stage {
-	s := stage{Stage: definition, owner: owner}
-	_ = json.Unmarshal(s.Config, &s.settings) // the plugin refuses a wrong configuration
-	known := slices.Contains(described, plugin) && (len(s.Secrets) == 0 || plugin == "redact" || plugin == "pii")
-	if known && knowsSettings(plugin, s.settings) {
-		s.plugin, s.Plugin = plugin, builtin.Describe(plugin, s.Config)
+	traits := builtin.Describe(plugin, definition.Config)
+	if traits.Undescribed || len(definition.Secrets) > 0 && !traits.Is(builtin.Redacts) {
+		traits = builtin.Describe("", definition.Config)
 	}
-	return s
+	return stage{definition, traits, owner}
 }
 
 // forInput returns the stage as the records of one input of a derivation pass it.
 func (s stage) forInput(in metadata.Input) stage {
-	if s.plugin == "join" {
-		s.Plugin = builtin.DescribeJoin(in.Topic, in.Key)
-	}
+	s.Traits = s.ForInput(in.Topic, in.Key)
 	return s
 }
 
@@ -51,78 +38,61 @@ func (s stage) apply(in, rows marks) marks {
 	if s.SchemaID != 0 && len(out.paths) > 0 { // an alias in the schema can rename the field
 		out = out.at(anywhere)
 	}
-	if s.OnError == abi.OnErrorSkip || s.settings["on_invalid"] == "keep" {
+	if s.OnError == abi.OnErrorSkip || s.KeepsInvalid {
 		out = out.union(in.possible())
 	}
 	return out
 }
 
 func (s stage) transform(in marks) marks {
-	switch s.plugin {
-	case "":
+	switch {
+	case s.Is(builtin.Unknown):
 		return in.scattered()
-	case "project", "rename", "split", "unwrap":
-		return in.moved(s.Value)
-	case "redact":
-		return in.at(slices.DeleteFunc(slices.Clone(in.paths), s.redacts))
-	case "rekey":
-		in.outside = in.outside || s.reads(in)
-	case "join": // the join key becomes the record's key
-		in.outside = in.outside || s.reads(in)
-		return in.moved(s.Value)
-	case "compute":
-		return s.computed(in)
-	case "aggregate":
-		return s.aggregated(in)
-	case "convert":
-		if len(in.paths) > 0 {
-			return in.at(anywhere).possible()
+	case s.Is(builtin.Converts) && len(in.paths) > 0:
+		return in.at(anywhere).possible()
+	case s.Is(builtin.LooksUp): // without a row, it replaces no member
+		return in
+	}
+	out, paths := in, slices.DeleteFunc(in.moved(s.Value).paths, s.erases)
+	for _, c := range s.Copies {
+		switch {
+		case !in.overlaps(c.From) && !(c.FromOutside && in.outside):
+		case c.ToOutside:
+			out.outside = true
+		default:
+			paths = append(paths, c.To)
 		}
 	}
-	return in
+	return out.at(paths)
 }
 
-// redacts reports whether redact leaves nothing of a path. A hash and the last characters still identify a person.
-func (s stage) redacts(path []string) bool {
-	return slices.ContainsFunc(builtin.Fields(s.plugin, s.Config), func(f builtin.Field) bool {
-		erases := f.Setting == "remove" || f.Setting == "mask" && s.settings["keep_last"] == nil
-		return erases && slices.ContainsFunc(f.Readings, func(keys []string) bool { return within(path, keys) })
+// erases reports whether the stage leaves nothing of a path.
+func (s stage) erases(path []string) bool {
+	return slices.ContainsFunc(s.Masks, func(m builtin.Mask) bool {
+		return m.Erases && slices.ContainsFunc(m.Readings, func(keys []string) bool { return within(path, keys) })
 	})
 }
 
-// reads reports whether the settings of rekey, unique, lookup, join or aggregate select the field.
+// reads reports whether the stage can use the field in the key of a lookup, or in its state.
 func (s stage) reads(in marks) bool {
-	if in.outside || s.plugin == "" || s.settings["by"] == "value" || s.settings["key"] == "value" {
+	if in.outside || s.Is(builtin.Unknown) || s.UsesWholeValue {
 		return !in.empty()
 	}
-	for _, p := range s.Paths {
-		if in.overlaps(p.Readings) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.Paths, func(p schema.Path) bool { return in.overlaps(p.Readings) })
 }
 
 // stores reports whether the state of a built-in plugin can have the field.
 func (s stage) stores(in marks) bool {
-	switch s.plugin {
-	case "join":
-		return true
-	case "unique":
-		return s.reads(in)
-	case "aggregate":
-		return s.reads(in) || s.countsDistinctValues() || !s.aggregated(in).empty()
-	}
-	return false
+	return s.Is(builtin.Deduplicates|builtin.EmitsState) && s.reads(in)
 }
 
 // lookedUp returns the marks that the rows of tables add to the output.
 func (s stage) lookedUp(rows marks) marks {
-	if s.plugin == "" {
+	if s.Is(builtin.Unknown) {
 		rows = rows.scattered()
 	} else {
 		rows.outside = false // lookup copies only values
-		if s.settings["rows"] == "text" && len(rows.paths) > 0 {
+		if s.TextRows && len(rows.paths) > 0 {
 			rows.paths = anywhere
 		}
 		rows = rows.moved(s.Row)
@@ -131,30 +101,22 @@ func (s stage) lookedUp(rows marks) marks {
 }
 
 // copiesRows reports whether the output can have parts of the rows of tables.
-func (s stage) copiesRows() bool { return s.plugin == "" || len(s.Row.Moves) > 0 }
-
-// mayRoute reports whether the stage can send records to other topics.
-func (s stage) mayRoute() bool {
-	return slices.Contains([]string{"", "route", "cel", "aggregate", "join"}, s.plugin)
-}
-
-// testsTombstones matches a condition that can be false for the tombstone of a row that has passed.
-var testsTombstones = regexp.MustCompile(`\b(exists|null|headers|timestamp|partition)\b`)
+func (s stage) copiesRows() bool { return s.Is(builtin.Unknown) || len(s.Row.Moves) > 0 }
 
 // tombstoneWarnings says why a tombstone may not follow its row through the stage.
 func (s stage) tombstoneWarnings() []api.CopyWarning {
 	var w api.CopyWarning
 	switch {
-	case s.plugin == "":
+	case s.Is(builtin.Unknown):
 		w = warning(api.CopyUnknownStage, "%s has a stage with an unknown effect, which may change keys or drop tombstones", s.owner)
-	case s.plugin == "aggregate", s.plugin == "join", s.settings["tombstones"] == "drop", s.settings["deletes"] == "drop":
-		w = warning(api.CopyTombstonesDropped, "%s drops tombstones in %s", s.owner, s.plugin)
-	case s.SetsTimestamps && s.settings["tombstones"] == nil:
-		w = warning(api.CopyTombstonesDropped, "%s rejects tombstones in %s, which sets timestamps", s.owner, s.plugin)
-	case s.KeyFromRow, s.SetsKeys && s.settings["tombstones"] == "keep":
+	case s.Tombstones == builtin.TombstonesDrop:
+		w = warning(api.CopyTombstonesDropped, "%s drops tombstones in %s", s.owner, s.Plugin)
+	case s.SetsTimestamps && s.Tombstones == "":
+		w = warning(api.CopyTombstonesDropped, "%s rejects tombstones in %s, which sets timestamps", s.owner, s.Plugin)
+	case s.KeyFromRow, s.Is(builtin.SetsKeys) && s.Tombstones == builtin.TombstonesKeep:
 		w = warning(api.CopyKeyChanged, "%s changes keys, so a tombstone may miss its row or the row's earlier keys", s.owner)
-	case s.settings["tombstones"] == "evaluate", slices.Contains([]string{"filter", "route", "cel"}, s.plugin) && testsTombstones.Match(s.Config):
-		w = warning(api.CopyTombstonesDropped, "%s may drop tombstones in %s", s.owner, s.plugin)
+	case s.Tombstones == builtin.TombstonesEvaluate:
+		w = warning(api.CopyTombstonesDropped, "%s may drop tombstones in %s", s.owner, s.Plugin)
 	default:
 		return nil
 	}

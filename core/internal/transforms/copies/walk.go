@@ -6,6 +6,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -82,13 +83,13 @@ func (w *walk) output(e flow.Edge, r *resource) (out marks) {
 	for _, stages := range r.alternatives {
 		at, routes := w.positions(e.From, stages), false
 		for i, s := range stages {
-			routes = routes || s.mayRoute() && flow.Stage{Routes: s.Routes}.MayRoute(e.To.Name)
+			routes = routes || s.Is(builtin.MayRoute) && flow.Stage{Routes: s.Routes}.MayRoute(e.To.Name)
 			switch {
 			case e.Kind == flow.Route && routes:
 				out = out.union(at[i].warn(s.tombstoneWarnings()...)).union(at[i+1])
 			case e.Kind == flow.DeadLetter && (s.DeadLetterTopic == e.To.Name || r.hidden):
 				out = out.union(at[i])
-				if s.plugin == "" || s.plugin == "aggregate" { // an error can quote a row, and a result can fail
+				if s.Is(builtin.Unknown | builtin.Aggregates) { // an error can quote a row, and a result can fail
 					out = out.union(at[i+1])
 				}
 			}
@@ -155,7 +156,7 @@ func (w *walk) internal(n flow.Node, d *metadata.Derivation) (m marks) {
 		}
 		switch {
 		case !stateful:
-		case s.plugin == "":
+		case s.Is(builtin.Unknown):
 			m = m.union(at[i].union(rows).scattered().warn(kept))
 		case s.stores(at[i]):
 			m = m.union(at[i].warn(kept))

@@ -1,17 +1,16 @@
 package shuffle
 
 import (
-	"encoding/json"
 	"regexp"
 	"slices"
 
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // Stage is what Analyze needs to know of a stage.
 type Stage struct {
-	Plugin    string // the built-in plugin; empty for any other module. A compute that sets keys is "rekey"
-	Config    json.RawMessage
+	*builtin.Traits
 	Stateful  bool
 	KeepsKeys bool // see metadata.Stage
 	KeyValues bool // see builtin.ComparesKeyValues
@@ -19,78 +18,36 @@ type Stage struct {
 	RoutesRows bool
 }
 
-// Has reports whether a stage is a plugin. The empty name stands for any other module.
-func Has(stages []Stage, plugin string) bool {
-	return slices.ContainsFunc(stages, func(s Stage) bool { return s.Plugin == plugin })
+// Has reports whether a stage has any of some roles.
+func Has(stages []Stage, roles builtin.Role) bool {
+	return slices.ContainsFunc(stages, func(s Stage) bool { return s.Is(roles) })
 }
 
-// keepKeys are the plugins that never change a key. Any other module may.
-var keepKeys = []string{
-	"cast", "cel", "compute", "convert", "dedupe", "enrich", "filter", "lookup", "pass", "project", "redact", "rename", "route",
-	"sample", "split", "unique", "validate",
-}
+func (s Stage) keepsKeys() bool { return s.KeepsKeys || !s.ChangesKeys }
 
-func (s Stage) setting(name string) any {
-	var settings map[string]any
-	_ = json.Unmarshal(s.Config, &settings) // the module reports a wrong configuration
-	return settings[name]
-}
-
-// MayChangeKeys reports whether the stage can give a record another key.
-func (s Stage) MayChangeKeys() bool { return !s.keepsKeys() }
-
-func (s Stage) keepsKeys() bool {
-	if s.KeepsKeys {
-		return true
-	}
-	if s.Plugin == "pii" || s.Plugin == "unwrap" {
-		keys := s.setting("keys")
-		return keys == false || keys == nil && s.setting("secret") == nil // pii hashes keys if it has a secret
-	}
-	return slices.Contains(keepKeys, s.Plugin)
-}
+// computes reports whether the stage may make its results from state.
+func (s Stage) computes() bool { return s.Stateful && !s.Is(builtin.Deduplicates) }
 
 var dollarPath = regexp.MustCompile(`^\$(\.[\w-]+)+$`)
 
 // by returns the Shuffle.By that brings the groups of a stateful stage together. Other modules than the built-in ones
 // are taken to keep their state by key.
 func (s Stage) by() string {
-	if s.Plugin != "aggregate" && s.Plugin != "unique" {
-		return metadata.GroupByKey
+	if dollarPath.MatchString(s.GroupBy) {
+		return "value" + s.GroupBy[1:]
 	}
-	switch by := s.setting("by"); {
-	case by == nil || by == metadata.GroupByKey:
-		return metadata.GroupByKey
-	case s.Plugin == "unique":
-		// Its outputs keep their keys, so the records of a key must stay in order. A tombstone also has to reach the
-		// partition of every record with its key.
+	if _, err := NewSelector(s.GroupBy); err != nil {
 		return ""
-	default:
-		text, _ := by.(string) // not a reference to a secret
-		if dollarPath.MatchString(text) {
-			return "value" + text[1:]
-		}
-		if _, err := NewSelector(text); err != nil {
-			return ""
-		}
-		return text
 	}
-}
-
-// ranksGroups reports whether a stage compares its groups, which must then share a partition.
-func (s Stage) ranksGroups() bool { return s.Plugin == "aggregate" && s.setting("top_groups") != nil }
-
-// hasWindows reports whether an aggregate's totals end.
-func (s Stage) hasWindows() bool {
-	return s.setting("size") != nil || s.setting("gap") != nil || s.setting("sliding") != nil
+	return s.GroupBy
 }
 
 // MisreadsTotals reports whether next must not continue the state of s. An aggregate does not record the setting "by" in a
 // plain count by key, which stays in the state when other totals are added. Such state may therefore pass only between
 // aggregates that group by key and have no windows.
 func (s Stage) MisreadsTotals(next Stage) bool {
-	countsByKey := func(s Stage) bool { return s.by() == metadata.GroupByKey && !s.hasWindows() }
-	return s.Plugin == "aggregate" && countsByKey(s) && !countsByKey(next)
+	countsByKey := func(s Stage) bool { return s.by() == metadata.GroupByKey && !s.Windows }
+	return s.Is(builtin.Aggregates) && countsByKey(s) && !countsByKey(next)
 }
 
 // Analyze returns the grouping of a derivation's stages. rekeyed says that the source has records outside the partitions
@@ -103,13 +60,13 @@ func Analyze(stages []Stage, rekeyed bool) (g metadata.Grouping, certain bool) {
 	for i, s := range stages {
 		if s.Stateful {
 			by := s.by()
-			if s.ranksGroups() {
+			if s.RanksGroups {
 				by = ""
 			}
 			regroups := by != metadata.GroupByKey || !byKey
 			certain = certain || by != metadata.GroupByKey || known
 			if !g.Stateful {
-				if g.Stateful, g.Stage, g.By = true, i, by; s.Plugin == "join" {
+				if g.Stateful, g.Stage, g.By = true, i, by; s.Is(builtin.Joins) {
 					g.By, g.KeyValues = metadata.GroupByInputs, s.KeyValues
 				}
 			} else if regroups {
@@ -117,8 +74,8 @@ func Analyze(stages []Stage, rekeyed bool) (g metadata.Grouping, certain bool) {
 			}
 			g.Regroups, byKey, known = g.Regroups || regroups, true, false
 		}
-		if s.Plugin != "aggregate" && s.Plugin != "join" && !s.keepsKeys() { // the key of their outputs is the group
-			byKey, known = false, known || s.Plugin == "rekey"
+		if !s.Is(builtin.EmitsState) && !s.keepsKeys() { // the key of their outputs is the group
+			byKey, known = false, known || s.Is(builtin.SetsKeys)
 		}
 	}
 	return g, certain
@@ -129,7 +86,7 @@ func Analyze(stages []Stage, rekeyed bool) (g metadata.Grouping, certain bool) {
 func Order(stages []Stage, compacted, merged bool) (_ metadata.Grouping, ok bool) {
 	keyed := 0 // the first stage that gets the new keys
 	for i, s := range stages {
-		if s.Plugin == "rekey" {
+		if s.Is(builtin.SetsKeys) {
 			keyed = i + 1
 		}
 	}
@@ -153,32 +110,32 @@ func keepAllKeys(stages []Stage) bool {
 
 // PassesRows reports whether no stage makes its results from state. unique only omits records.
 func PassesRows(stages []Stage) bool {
-	return !slices.ContainsFunc(stages, func(s Stage) bool { return s.Stateful && s.Plugin != "unique" })
+	return !slices.ContainsFunc(stages, Stage.computes)
 }
 
 // KeepsPlaces reports whether a record whose key the stages leave unchanged keeps its partition number, also if they are
 // repartitioned. An update that adds unique would otherwise move the keys that another partitioner has placed.
-func KeepsPlaces(stages []Stage) bool { return PassesRows(stages) && !Has(stages, "rekey") }
+func KeepsPlaces(stages []Stage) bool { return PassesRows(stages) && !Has(stages, builtin.SetsKeys) }
 
 // UsesTime reports whether the results of a stage may depend on stream time.
 func UsesTime(stages []Stage) bool {
-	return slices.ContainsFunc(stages, func(s Stage) bool { return s.Stateful && (s.Plugin != "aggregate" || s.hasWindows()) })
+	return slices.ContainsFunc(stages, func(s Stage) bool { return s.Stateful && (!s.Is(builtin.Aggregates) || s.Windows) })
 }
 
 // CountsKeys reports whether the first stateful stage other than unique is an aggregate whose groups are the keys of the source.
 func CountsKeys(stages []Stage) bool {
-	at := slices.IndexFunc(stages, func(s Stage) bool { return s.Stateful && s.Plugin != "unique" })
-	return at >= 0 && stages[at].Plugin == "aggregate" && stages[at].by() == metadata.GroupByKey && keepAllKeys(stages[:at])
+	at := slices.IndexFunc(stages, Stage.computes)
+	return at >= 0 && stages[at].Is(builtin.Aggregates) && stages[at].by() == metadata.GroupByKey && keepAllKeys(stages[:at])
 }
 
 // ComparesKeys reports whether unique gets the keys of the source, and no module of the user keeps state by their bytes.
 func ComparesKeys(stages []Stage) bool {
 	at := slices.IndexFunc(stages, func(s Stage) bool { return s.Stateful })
-	return at >= 0 && stages[at].Plugin == "unique" && keepAllKeys(stages[:at]) &&
-		!slices.ContainsFunc(stages, func(s Stage) bool { return s.Stateful && s.Plugin == "" })
+	return at >= 0 && stages[at].Is(builtin.Deduplicates) && keepAllKeys(stages[:at]) &&
+		!slices.ContainsFunc(stages, func(s Stage) bool { return s.Stateful && s.Is(builtin.Unknown) })
 }
 
 // GetsSourceKeys reports whether the stage at an index is a unique that gets the keys of the source.
 func GetsSourceKeys(stages []Stage, index int) bool {
-	return stages[index].Plugin == "unique" && keepAllKeys(stages[:index])
+	return stages[index].Is(builtin.Deduplicates) && keepAllKeys(stages[:index])
 }

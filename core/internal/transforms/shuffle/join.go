@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -20,7 +21,7 @@ func JoinGroup(key []byte) []byte {
 
 // CheckInputs refuses stages that do not fit the inputs of their derivation, of which there may be none.
 func CheckInputs(stages []Stage, inputs []metadata.Input) error {
-	isJoin := func(s Stage) bool { return s.Plugin == "join" }
+	isJoin := func(s Stage) bool { return s.Is(builtin.Joins) }
 	at := slices.IndexFunc(stages, isJoin)
 	if at >= 0 && (slices.ContainsFunc(stages[:at], func(s Stage) bool { return s.Stateful }) || slices.ContainsFunc(stages[at+1:], isJoin)) {
 		return errors.New("join must be the first stage that keeps state, and the only join; use two derivations")

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -85,13 +86,15 @@ func FuzzSelector(f *testing.F) {
 	})
 }
 
+func plugin(name, config string) Stage {
+	return Stage{Traits: builtin.Describe(name, []byte(config)), Stateful: name == "aggregate" || name == "unique"}
+}
+
 func TestAnalyze(t *testing.T) {
-	plugin := func(name, config string) Stage {
-		return Stage{Plugin: name, Config: []byte(config), Stateful: name == "aggregate" || name == "unique"}
-	}
 	count, byUser := plugin("aggregate", ``), plugin("aggregate", `{"by":"$.user"}`)
 	filter, rekey, once := plugin("filter", `{}`), plugin("rekey", `{}`), plugin("unique", `{"by":"key"}`)
-	script, statefulScript := Stage{}, Stage{Stateful: true}
+	script := plugin("", ``)
+	statefulScript := Stage{Traits: script.Traits, Stateful: true}
 	keyed := func(stage int) metadata.Grouping { return metadata.Grouping{Stage: stage, By: "key", Stateful: true} }
 	moved := func(stage int, by string) metadata.Grouping {
 		return metadata.Grouping{Stage: stage, By: by, Stateful: true, Regroups: true}
@@ -108,7 +111,7 @@ func TestAnalyze(t *testing.T) {
 		"by field":                       {[]Stage{filter, byUser, once}, false, moved(1, "value.user"), true},
 		"after rekey":                    {[]Stage{rekey, statefulScript}, false, moved(1, "key"), true},
 		"after a script":                 {[]Stage{script, count}, false, moved(1, "key"), false},
-		"after a script that keeps keys": {[]Stage{{KeepsKeys: true}, count}, false, keyed(1), false},
+		"after a script that keeps keys": {[]Stage{{Traits: script.Traits, KeepsKeys: true}, count}, false, keyed(1), false},
 		"after hashed keys":              {[]Stage{plugin("pii", `{"keys":true}`), count}, false, moved(1, "key"), false},
 		"after pii with a secret":        {[]Stage{plugin("pii", `{"secret":{"$secret":"s"}}`), count}, false, moved(1, "key"), false},
 		"after masked values":            {[]Stage{plugin("pii", `{}`), count}, false, keyed(1), false},
@@ -128,14 +131,15 @@ func TestAnalyze(t *testing.T) {
 
 func TestEveryKindOfWindowUsesTime(t *testing.T) {
 	for config, want := range map[string]bool{`{}`: false, `{"size":"1s"}`: true, `{"gap":"1s"}`: true, `{"sliding":"1s"}`: true} {
-		if got := UsesTime([]Stage{{Plugin: "aggregate", Config: []byte(config), Stateful: true}}); got != want {
+		if got := UsesTime([]Stage{plugin("aggregate", config)}); got != want {
 			t.Errorf("%s: %t", config, got)
 		}
 	}
 }
 
 func TestNewKeysInACompactedTopicAreOrdered(t *testing.T) {
-	rekey, filter, route := Stage{Plugin: "rekey"}, Stage{Plugin: "filter"}, Stage{Plugin: "route", RoutesRows: true}
+	rekey, filter, route := plugin("rekey", ``), plugin("filter", ``), plugin("route", ``)
+	route.RoutesRows = true
 	const unordered = -1
 	for name, c := range map[string]struct {
 		stages            []Stage
@@ -145,10 +149,10 @@ func TestNewKeysInACompactedTopicAreOrdered(t *testing.T) {
 		"output":                  {[]Stage{rekey, filter}, true, false, 2},
 		"plain output":            {[]Stage{rekey}, false, false, unordered},
 		"old keys":                {[]Stage{filter, route}, true, false, unordered},
-		"totals":                  {[]Stage{rekey, {Plugin: "aggregate", Stateful: true}}, true, false, unordered},
+		"totals":                  {[]Stage{rekey, plugin("aggregate", ``)}, true, false, unordered},
 		"route":                   {[]Stage{rekey, filter, route, filter}, false, false, 2},
 		"route before rekey":      {[]Stage{route, rekey}, false, false, unordered},
-		"keys change after route": {[]Stage{rekey, route, {}}, true, false, 3},
+		"keys change after route": {[]Stage{rekey, route, plugin("", ``)}, true, false, 3},
 		"merged upstream":         {[]Stage{filter}, true, true, 1},
 		"merged and routed":       {[]Stage{route}, false, true, 0},
 	} {

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/wasmill/wasmill/core/transform"
 )
 
 // ScalarJSON converts a YAML scalar to JSON by the rules of --file.
@@ -16,4 +18,4 @@ func ScalarJSON(n *yaml.Node) (json.RawMessage, error) {
 }
 
 // SecretKey returns the configuration key in which a built-in plugin takes a secret, or "".
-func SecretKey(plugin string) string { return secretKeys[plugin] }
+func SecretKey(plugin string) string { return transform.DescribeBuiltin(plugin, nil).SecretSetting }

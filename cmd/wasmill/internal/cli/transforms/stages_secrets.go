@@ -11,6 +11,7 @@ import (
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/env"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -33,16 +34,14 @@ func withSecret(config json.RawMessage, key, name string) (json.RawMessage, erro
 	return slices.Concat(added[:len(added)-1], []byte(","), bytes.TrimSpace(config)[1:]), nil
 }
 
-// secretKeys are the configuration keys of built-in plugins that hold a secret.
-var secretKeys = map[string]string{"redact": "key", "pii": "secret"}
-
 // warnAboutInlineSecrets reports keys that everyone who may read the stage will see. pluginOf returns the built-in plugin of a stage.
 func warnAboutInlineSecrets(w io.Writer, stages []client.Stage, pluginOf func(client.Stage) string) {
 	for _, s := range stages {
 		var config map[string]any
 		_ = json.Unmarshal(s.Config, &config) // any other JSON has no settings
-		for plugin, key := range secretKeys {
-			if _, inline := config[key].(string); inline && pluginOf(s) == plugin {
+		for _, plugin := range plugins.Names() {
+			key := SecretKey(plugin)
+			if _, inline := config[key].(string); inline && key != "" && pluginOf(s) == plugin {
 				fmt.Fprintf(w, "warning: %s: anyone who can read the stage can read its %q; "+
 					"store it with 'wasmill secret set NAME' and use the setting %s%s=NAME\n", s.Module, key, secretSetting, key)
 			}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/transform"
 )
 
 // plan resolves the references of declared stages, and compares them with the live ones if p.Live exists. output is the
@@ -79,7 +80,8 @@ func (s *Stage) linkTables(ctx context.Context, p *Planning, index int) error {
 		reads := func(live Stage) bool {
 			return live.code.sha256 == s.code.sha256 && slices.Equal(live.Tables, configured)
 		}
-		if live, exists := p.Live.(staged); s.code.plugin == "lookup" || exists && slices.ContainsFunc(live.stages(), reads) {
+		looksUp := transform.DescribeBuiltin(s.code.plugin, s.Config).Is(transform.LooksUp)
+		if live, exists := p.Live.(staged); looksUp || exists && slices.ContainsFunc(live.stages(), reads) {
 			s.Tables = configured
 		}
 	}

@@ -1,11 +1,59 @@
 package builtin
 
 import (
+	"crypto/sha256"
 	"fmt"
+	"maps"
+	"runtime"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/wasmill/wasmill/core/internal/schema"
+	"github.com/wasmill/wasmill/plugins"
 )
+
+func TestEveryPluginHasTraits(t *testing.T) {
+	if got, want := slices.Sorted(maps.Keys(describers)), slices.Sorted(slices.Values(plugins.Names())); !slices.Equal(got, want) {
+		t.Errorf("describers has %q, but the plugins are %q", got, want)
+	}
+}
+
+func TestTraitsLastAsLongAsTheirConfiguration(t *testing.T) {
+	config := fmt.Appendf(nil, `{"keep":"value.test == '%s'"}`, t.Name())
+	key, first := stageKey{"filter", sha256.Sum256(config)}, Describe("filter", config)
+	runtime.GC()
+	if Describe("filter", slices.Clone(config)) != first {
+		t.Error("the traits of a stored stage are computed twice")
+	}
+	runtime.KeepAlive(config)
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); runtime.GC() {
+		if _, kept := described.Load(key); !kept {
+			return
+		}
+	}
+	t.Error("the traits of a deleted stage stay in memory")
+}
+
+func TestStagesThatHideLess(t *testing.T) {
+	for _, c := range []struct {
+		plugin, old, now string
+		want             bool
+	}{
+		{"redact", `{"mask":["a","b"],"hash":["c"]}`, `{"mask":["b"]}`, true},
+		{"redact", `{"mask":["a"]}`, `{"remove":["a"]}`, false},
+		{"redact", `{"mask":["a"],"keep_last":4}`, `{"mask":["a"]}`, false},
+		{"pii", `{"fields":["a","b"]}`, `{"fields":["a"]}`, false},
+		{"project", `{"fields":{"a":"x"}}`, `{"fields":{"a":"x","b":"y"}}`, true},
+		{"project", `{"fields":{"a":"x"}}`, `{"fields":{"a":"y"}}`, false},
+		{"project", `{"flatten":"_"}`, `{"flatten":"_","fields":["a"]}`, false},
+		{"lookup", `{"fields":["a"]}`, `{"fields":["a","b"]}`, false},
+	} {
+		if got := Describe(c.plugin, []byte(c.now)).Relaxes(Describe(c.plugin, []byte(c.old))); got != c.want {
+			t.Errorf("%s from %s to %s: got %t", c.plugin, c.old, c.now, got)
+		}
+	}
+}
 
 func readings(paths []schema.Path) (text string) {
 	for _, p := range paths {
@@ -77,7 +125,7 @@ func TestKeysOfCompute(t *testing.T) {
 		`{"key":["key","-value.a"],"set":{"b":"value.b"}}`: "true true [[a]]", `{"key":"headers['a']"}`: "true true ",
 		`{"key":"partition"}`: "true true ", `{"key":"day(timestamp)"}`: "true true ", `{"key":"value"}`: "true true ",
 	} {
-		if p := Describe("compute", []byte(config)); fmt.Sprint(p.SetsKeys, p.KeyFromRow, " ", readings(p.KeyPaths)) != want {
+		if p := Describe("compute", []byte(config)); fmt.Sprint(p.Is(SetsKeys), p.KeyFromRow, " ", readings(p.KeyPaths)) != want {
 			t.Errorf("%s: got %+v, want %s", config, p, want)
 		}
 	}

@@ -1,0 +1,3 @@
+package builtin
+
+func pass(t *Traits, _ settings) { t.Role = Passes }

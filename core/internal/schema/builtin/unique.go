@@ -1,0 +1,11 @@
+package builtin
+
+func unique(t *Traits, s settings) {
+	t.Role, t.UsesWholeValue = Deduplicates, s["by"] == "value"
+	t.compare(s.by())
+	// Its outputs keep their keys, so the records of a key must stay in order. A tombstone also has to reach the partition of
+	// every record with its key.
+	if !s.byKey() {
+		t.GroupBy = ""
+	}
+}
