@@ -20,10 +20,12 @@ RACE_ENV := CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) -tags=pebblegozstd'
 
 # Tools, pinned. Each lies under its version, so that a new pin is a new file.
 GOLANGCI_VERSION  := v2.15.0
+GOTESTSUM_VERSION := v1.13.0
 BENCHSTAT_VERSION := v0.0.0-20260908200009-22c9c6c9d4da
 VULN_VERSION      := v1.9.0
 GREMLINS_VERSION  := v0.6.0
 GOLANGCI  := $(TOOLS)/golangci-lint-$(GOLANGCI_VERSION)/golangci-lint
+GOTESTSUM := $(TOOLS)/gotestsum-$(GOTESTSUM_VERSION)/gotestsum
 BENCHSTAT := $(TOOLS)/benchstat-$(BENCHSTAT_VERSION)/benchstat
 VULN      := $(TOOLS)/govulncheck-$(VULN_VERSION)/govulncheck
 GREMLINS  := $(TOOLS)/gremlins-$(GREMLINS_VERSION)/gremlins
@@ -34,7 +36,8 @@ TESTFLAGS ?=
 # Most slow tests wait for elections and timeouts, so twice as many packages and tests run at once as there are CPUs.
 TESTJOBS  ?= $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 # make vet runs every analyzer, so go test does not repeat its subset.
-GOTEST     = $(GO) test -vet=off -p $(TESTJOBS) -parallel $(TESTJOBS)
+RUNTESTS   = $(GO) test
+GOTEST     = $(RUNTESTS) -vet=off -p $(TESTJOBS) -parallel $(TESTJOBS)
 # Tests that start broker processes share this binary.
 TEST_BINARY := $(CURDIR)/$(BIN)/test/wasmill
 WITH_BINARY := TEST_BROKER_BINARY=$(TEST_BINARY)
@@ -299,7 +302,9 @@ CI_RACED := ./raftstore/group ./raftstore/peer ./raftstore/transport ./core/repl
 # The longest packages are named first, so that they start first. deploy-test runs tests/deploy.
 ci-test: PACKAGES = ./tests/e2e ./tests/crash $(filter-out %/tests/deploy,$(shell $(GO) list ./...))
 ci-test: TESTFLAGS = -short=false -count=1 -skip '$(CI_LOOPS)|$(CI_BUILDS)|$(CI_LARGE)|^TestNginx'
-ci-test: test
+ci-test: RUNTESTS = $(GOTESTSUM) --format standard-quiet --hide-summary skipped --jsonfile $(BIN)/test/events.json --
+ci-test: $(GOTESTSUM) test
+	@$(GOTESTSUM) tool slowest --num 20 --jsonfile $(BIN)/test/events.json | sed 's/^/slow /'
 
 ci-race:
 	$(MAKE) test-race TESTFLAGS='-short -count=1 -p $(TESTJOBS)' PACKAGES='$(CI_RACED)'
@@ -332,10 +337,13 @@ ci-sdk:
 ci-cross:
 	$(MAKE) cross PLATFORMS='darwin/arm64 windows/amd64'
 
-tools: $(GOLANGCI) $(BENCHSTAT) $(VULN) $(GREMLINS) ## build the pinned tools into .tools
+tools: $(GOLANGCI) $(GOTESTSUM) $(BENCHSTAT) $(VULN) $(GREMLINS) ## build the pinned tools into .tools
 
 $(GOLANGCI):
 	GOBIN=$(@D) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
+
+$(GOTESTSUM):
+	GOBIN=$(@D) $(GO) install gotest.tools/gotestsum@$(GOTESTSUM_VERSION)
 
 $(BENCHSTAT):
 	GOBIN=$(@D) $(GO) install golang.org/x/perf/cmd/benchstat@$(BENCHSTAT_VERSION)
