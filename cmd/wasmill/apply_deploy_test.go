@@ -44,12 +44,7 @@ func TestApplyRefusesAMixtureOfFlows(t *testing.T) {
 	s.want(0, "", "consume mid --follow --count 1") // only now does the paused step have a backlog
 	s.want(4, twoSteps("y", ""), applyStdin, "derivation second is paused", "nothing was switched", "--allow-mixed second")
 	s.want(0, twoSteps("x", ", paused: true"), "diff -f -")
-
-	old := s.proxied(withoutDeployments)
-	old.want(2, twoSteps("y", ""), applyStdin, "derivation first and derivation second both change", "--allow-mixed second")
-	old.want(0, twoSteps("x", ""), applyStdin, "1 updated")
-	s.want(0, "", "consume out --follow --count 1", `{"done":1}`)
-	old.want(0, twoSteps("y", ""), applyStdin+" --allow-mixed second", "2 updated")
+	s.proxied(withoutDeployments).want(1, twoSteps("y", ""), applyStdin, "upgrade all brokers")
 }
 
 // The second run reads the cluster before the first one changes it, and would find nothing to do for one derivation.

@@ -189,17 +189,11 @@ derivations: [{name: copy, topic: in, output: out, stages: [{module: redact, con
 // After each request of an apply or a prune, a record is either refused or masked, and the run can be repeated.
 func TestInterruptedApplyLeaksNothingAndCanBeRepeated(t *testing.T) {
 	t.Parallel()
-	t.Run("deployments", func(t *testing.T) { testInterruptedApply(t, true) })
-	t.Run("older broker", func(t *testing.T) { testInterruptedApply(t, false) })
-}
-
-func testInterruptedApply(t *testing.T, deployments bool) {
-	t.Parallel()
 	s := newSession(t, "off")
 	var allowed atomic.Int64
 	proxy := s.proxied(func(w http.ResponseWriter, r *http.Request) bool {
 		if strings.HasPrefix(r.URL.Path, "/v1/deployments") && !strings.HasSuffix(r.URL.Path, "/switch") { // the lease
-			return !deployments && withoutDeployments(w, r)
+			return false
 		}
 		if r.Method == http.MethodGet || allowed.Add(-1) >= 0 {
 			return false

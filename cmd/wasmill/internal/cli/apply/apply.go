@@ -112,7 +112,6 @@ func (a commands) deploy(cmd *cobra.Command, f *applyFlags) error {
 		if err := lease.Observe(ctx, !f.dryRun && len(in.problems) == 0); err != nil {
 			return err
 		}
-		c.Switches = lease.Supported()
 		if err := attempt(in); !errors.Is(err, resource.ErrOvertaken) {
 			return err
 		}
@@ -132,11 +131,6 @@ func (a commands) apply(ctx context.Context, f *applyFlags, in *input, e *plan.E
 	p, warn := e.Plan, e.Warn
 	if err := p.CheckAccess(ctx); err != nil {
 		return err
-	}
-	if !p.Cluster.Switches {
-		if err := p.CheckMixtures(ctx, f.allowMixed); err != nil {
-			return err
-		}
 	}
 	in.problems = append(in.problems, p.Conflicts...)
 	if !f.noTrial && (len(trial.Subjects(p)) > 0 || len(p.Changes) > 0 && len(in.tests) > 0) {

@@ -23,11 +23,8 @@ type Execution struct {
 	Done    func(*Change) // is called after each change
 }
 
-// Run stops at the first failure. If the cluster has deployments, all changes of the flow are one switch.
+// Run stops at the first failure. All changes of the flow are one switch.
 func (e *Execution) Run(ctx context.Context) error {
-	if !e.Cluster.Switches {
-		return e.each(ctx, e.Changes)
-	}
 	var before, switched, after []*Change
 	for _, c := range e.Changes {
 		switch {

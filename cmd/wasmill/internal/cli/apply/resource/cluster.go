@@ -23,8 +23,6 @@ type Cluster struct {
 	Caller api.Identity
 	// Temporary marks the broker of a trial run. Its topics have one replica, and its derivations always run.
 	Temporary bool
-	// Switches means that the cluster has deployments, and installs built-in plugins itself.
-	Switches bool
 	// ShareQueues are the queues of share groups, which manifests do not declare. Listing the queues sets them.
 	ShareQueues []api.Queue
 	// Warn receives the broker's warnings about the resource that is being stored.

@@ -207,7 +207,7 @@ func (c *Cluster) autoIdleTimeout(ctx context.Context) (int64, error) {
 		return api.IdleTimeoutAuto, nil
 	}
 	if slices.ContainsFunc(brokers, func(b api.Broker) bool {
-		return b.State != api.BrokerUnreachable && cmp.Or(b.HeldFormatVersion, b.FormatVersion) < metadata.DefaultsVersion
+		return b.State != api.BrokerUnreachable && cmp.Or(b.HeldFormatVersion, b.FormatVersion) < metadata.KnownVersion
 	}) {
 		return metadata.FormerIdleTimeoutMS, nil
 	}
@@ -266,9 +266,6 @@ func (d *Derivation) Put(ctx context.Context, c *Cluster, live Resource) error {
 }
 
 func (d *Derivation) define(ctx context.Context, c *Cluster, old *Derivation) (err error) {
-	if err := d.awaitTables(ctx, c, old); err != nil {
-		return err
-	}
 	spec := d.spec()
 	if spec.Stages, err = d.Stages.resolve(ctx, c); err != nil {
 		return err

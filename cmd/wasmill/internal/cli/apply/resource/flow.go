@@ -73,32 +73,3 @@ func ServedFlow(ctx context.Context, c *client.Client) (*flow.Graph, error) {
 	}
 	return flow.New(nodes, edges), nil
 }
-
-// LiveFlow builds the graph of the resources that the caller may read, for a cluster that may not serve it.
-func (c *Cluster) LiveFlow(ctx context.Context) (*flow.Graph, error) {
-	b := new(flow.Builder)
-	for _, kind := range []string{KindTopic, KindPipeline, KindView, KindDerivation, KindSink} {
-		live, err := c.Live(ctx, kind)
-		if err != nil {
-			return nil, err
-		}
-		for _, r := range live {
-			AddToFlow(b, r)
-		}
-	}
-	return b.Graph(), nil
-}
-
-// Redefines reports whether the update of a planned resource changes what it does with records.
-func Redefines(declared, live Resource) bool {
-	switch r := declared.(type) {
-	case *Topic:
-		old := live.(*Topic)
-		return !Closed(old) && (r.Subject(KeySubject) != old.Subject(KeySubject) || r.Subject(ValueSubject) != old.Subject(ValueSubject))
-	case *Derivation:
-		return !r.onlyPause
-	case connectorEntry:
-		return r.bind().redefines
-	}
-	return true
-}

@@ -22,7 +22,7 @@ const (
 // ErrOvertaken means that another deployment has begun since the cluster was read.
 var ErrOvertaken = errors.New("another deployment has begun")
 
-// Lease keeps other runs from changing a cluster. It does nothing on a cluster without deployments.
+// Lease keeps other runs from changing a cluster.
 type Lease struct {
 	deployments client.Deployments
 	warn        func(string)
@@ -38,15 +38,12 @@ func NewLease(c *Cluster, warn func(string)) *Lease {
 	return &Lease{deployments: client.Deployments{Client: c.Client}, warn: warn}
 }
 
-// Supported reports, after Observe, whether the cluster has deployments.
-func (l *Lease) Supported() bool { return l.latest.Supported }
-
 // Observe reads the state of the cluster's deployments. With wait, it returns when none is active.
 func (l *Lease) Observe(ctx context.Context, wait bool) error {
 	for began := time.Now(); ; {
 		latest, err := l.deployments.Latest(ctx)
-		if client.IsCode(err, errcode.NotFound) { // the broker predates deployments
-			return nil
+		if client.IsCode(err, errcode.NotFound) || err == nil && !latest.Supported {
+			return errors.New("the cluster is older than release 0.5.0; upgrade all brokers and finalize the upgrade, then retry")
 		} else if err != nil {
 			return err
 		}
@@ -71,7 +68,7 @@ func (l *Lease) Observe(ctx context.Context, wait bool) error {
 
 // Take takes the lease unless it is held already. It returns ErrOvertaken if the cluster may have changed since Observe.
 func (l *Lease) Take(ctx context.Context) error {
-	if l.id != 0 || !l.Supported() {
+	if l.id != 0 {
 		return nil
 	}
 	began := time.Now()

@@ -196,7 +196,7 @@ func (m *Module) Put(ctx context.Context, c *Cluster, _ Resource) error {
 // ensure returns the number that the version has in a cluster, and uploads it if it has none. It returns 0 for a
 // built-in plugin that the cluster installs itself, which needs no permission to upload.
 func (v *Code) ensure(ctx context.Context, c *Cluster, name string) (number int, err error) {
-	if v.implied && c.Switches {
+	if v.implied && !c.Temporary {
 		return 0, nil
 	}
 	versions, err := c.ModuleVersions(ctx, name)
