@@ -228,8 +228,8 @@ kafka-faults: test-binary librdkafka seaweedfs ## Kafka clients under faults for
 	$(WITH_KAFKA) $(SEAWEEDFS) WASMILL_CLUSTER_ROUNDS=$(ROUNDS) WASMILL_CLUSTER_SECONDS=$(SECONDS) \
 		$(GO) test -count=1 -timeout 4h -v -run '^TestKafkaTransactionFaults$$' ./tests/crash
 
-upgrades: test-binary ## mixed clusters, and rolling upgrades with a rollback, from the two previous releases; needs the Git history
-	$(WITH_BINARY) $(GO) test -count=1 -timeout 30m -run '^Test(MixedVersions|Rollback|ApplyDuringAnUpgrade)$$' $(TESTFLAGS) ./tests/deploy
+upgrades: test-binary ## mixed clusters, rolling upgrades and a rollback, with the previous release; needs the Git history
+	$(WITH_BINARY) $(GO) test -count=1 -timeout 30m -run '^Test(MixedVersions|Rollback|RollingUpgrade|UpgradeFromBelowTheFloor)$$' $(TESTFLAGS) ./tests/deploy
 
 setups: ## compare random transform set-ups with a model, for ROUNDS (30) times SECONDS (60)
 	WASMILL_SETUPS_SECONDS=$$(($(ROUNDS) * $(SECONDS))) $(GO) test -count=1 -timeout 4h -v -run '^TestRandomSetups$$' ./tests/setups

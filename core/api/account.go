@@ -28,8 +28,8 @@ type Account struct {
 	Partial bool `json:"partial,omitempty"`
 	// Present if a stage is the plugin join. The counts begin anew with the state of that stage.
 	Join *JoinCounts `json:"join,omitempty"`
-	// The records that the plugin aggregate found late. Not a further outcome. It needs format version 16, and begins anew with the
-	// state of that stage.
+	// The records that the plugin aggregate found late. Not a further outcome. It begins anew with the state
+	// of that stage.
 	Late int64 `json:"late,omitempty"`
 	// Present if a stage has read a table. The counts begin anew with each version.
 	Lookups *LookupCounts `json:"lookups,omitempty"`

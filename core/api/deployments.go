@@ -9,7 +9,7 @@ import (
 type Deployment struct {
 	ID        uint64    `json:"id"`                  // 0 if there has been none.
 	Active    bool      `json:"active"`              // Whether it has the lease.
-	Supported bool      `json:"supported"`           // False until all brokers are upgraded and the upgrade is finalized.
+	Supported bool      `json:"supported"`           // True since release 0.5.0, once that upgrade is finalized.
 	LeaseMS   int64     `json:"lease_ms"`            // How long a deployment stays active without a renewal.
 	Principal string    `json:"principal,omitempty"` // Of an active deployment.
 	StartedAt time.Time `json:"started_at,omitzero"` // Of an active deployment.

@@ -242,7 +242,7 @@ const IdleTimeoutAuto = -2
 // DerivationSpec is the body of PUT /v1/derivations/{derivation}.
 type DerivationSpec struct {
 	Topic string `json:"topic" schema:"optional"` // The source topic. With inputs, it is absent or the first of them.
-	// 2 to 16 source topics, in place of topic. They cannot be changed, and need format version 16.
+	// 2 to 16 source topics, in place of topic. They cannot be changed.
 	Inputs []DerivationInput `json:"inputs,omitempty"`
 	Output string            `json:"output" schema:"optional"` // The output topic for records that no action routes elsewhere.
 	// earliest (default), latest, an offset, or a time such as 2006-01-02T15:04:05Z. A new partition is always derived
@@ -277,7 +277,7 @@ type RecordPosition struct {
 
 // RecordSkip resumes a derivation, and applies on_error=drop or on_error=dead_letter to its paused_record in place of
 // on_error=pause. Any other record is refused. If no stage fails on the record any more, it is derived as usual. It
-// excludes the other fields of the change, and needs format version 15.
+// excludes the other fields of the change.
 type RecordSkip struct {
 	Topic     string `json:"topic,omitempty"` // As in paused_record.
 	Partition int32  `json:"partition" schema:"min=0"`

@@ -143,6 +143,9 @@ func (a *assembly) open(ctx context.Context) (err error) {
 		return fmt.Errorf("open broker: %w: it is one of %d brokers", ErrUnreachable, n)
 	}
 	a.compose()
+	if err := a.raiseAlone(ctx); err != nil {
+		return fmt.Errorf("open broker: %w", err)
+	}
 	if err := a.firstPass(ctx); err != nil {
 		return err
 	}
@@ -151,6 +154,19 @@ func (a *assembly) open(ctx context.Context) (err error) {
 		a.logger.Warn("cannot remove unused compiled code; retrying at the next startup", "error", err)
 	}
 	return nil
+}
+
+// raiseAlone raises the format version of a broker that needs no other to do so. A member of a cluster does that after its
+// start, because the others may wait for it.
+func (a *assembly) raiseAlone(ctx context.Context) error {
+	if !a.fresh.IsCurrent() {
+		return nil
+	}
+	err := cluster.Upgrader{Cluster: a.cluster}.Raise(ctx)
+	if a.meta.Format().CheckFloor() == nil {
+		return nil // Upgrader.Run retries, for example when a full disk has room again
+	}
+	return err
 }
 
 // firstPass serves what the metadata says, as far as that succeeds: partitions that cannot be opened are tried
@@ -250,9 +266,14 @@ func (a *assembly) start(ctx context.Context) {
 	}
 	a.cluster.JoinPeers()
 	a.tasks.Go(func() { a.fresh.Lease.Run(a.ctx) })
-	if !a.fresh.IsCurrent() {
-		a.tasks.Go(func() { a.fresh.Start(a.ctx) })
-	}
+	a.tasks.Go(func() {
+		upgrader := cluster.Upgrader{Cluster: a.cluster}
+		if !a.fresh.IsCurrent() {
+			upgrader.AwaitFloor(a.ctx)
+			a.fresh.Start(a.ctx)
+		}
+		upgrader.Run(a.ctx)
+	})
 	a.startSecurity(ctx)
 }
 

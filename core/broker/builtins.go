@@ -9,13 +9,9 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/plugins"
 )
-
-// buildsVersion is the format version from which all brokers recognize this broker's builds as built-in plugins.
-const buildsVersion = metadata.DefaultsVersion
 
 // builtins stores a built-in plugin as a module when a stage names it without a version, and the module of that name is missing
 // or outdated. The stage then has a version, which later releases of the broker do not change. The caller needs only read on the
@@ -30,7 +26,8 @@ func (b builtins) missing(s api.Stage) bool {
 	return s.Version == 0 && b.guard.Image().Module(s.Module, 0) == nil && slices.Contains(plugins.Names(), s.Module)
 }
 
-// outdated reports whether a stage would get an earlier build of a built-in plugin, which this broker may replace.
+// outdated reports whether a stage would get an earlier build of a built-in plugin, which this broker may replace. The
+// previous release would not recognize the new build.
 func (b builtins) outdated(s api.Stage) bool {
 	if s.Version != 0 || len(b.modules.TrustedKeys) > 0 {
 		return false
@@ -39,35 +36,29 @@ func (b builtins) outdated(s api.Stage) bool {
 	for _, m := range b.guard.Image().ModuleVersions(s.Module) {
 		hashes = append(hashes, m.SHA256)
 	}
-	return transform.OutdatedBuiltin(s.Module, hashes) && b.modules.Meta.Format().Permits(buildsVersion)
+	return transform.OutdatedBuiltin(s.Module, hashes) && b.guard.Image().Upgraded()
 }
 
-// due reports whether a stage needs a plugin that can be stored in the cluster's present format version.
-func (b builtins) due(s api.Stage) bool {
-	return b.missing(s) || b.outdated(s) && b.guard.Image().AgreedVersion() >= buildsVersion
-}
+// due reports whether a stage needs a plugin to be stored.
+func (b builtins) due(s api.Stage) bool { return b.missing(s) || b.outdated(s) }
 
 // code returns the plugin that a stage needs, or nil if it names a module.
 func (b builtins) code(ctx context.Context, s api.Stage) ([]byte, error) {
-	needed := func() bool { return b.missing(s) || b.outdated(s) }
-	if !needed() {
+	if !b.due(s) {
 		return nil, nil
 	}
 	if err := b.guard.Allow(ctx, auth.Read, auth.Module.Named(s.Module)); err != nil {
 		return nil, err
 	}
-	if err := b.guard.Refresh(ctx); err != nil || !needed() { // another broker may have stored one
+	if err := b.guard.Refresh(ctx); err != nil || !b.due(s) { // another broker may have stored one
 		return nil, err
 	}
 	return plugins.Module(s.Module)
 }
 
-// install stores the plugins that stages need. mayRaise lets it raise the cluster's format version to replace an outdated one.
-func (b builtins) install(ctx context.Context, stages []api.Stage, mayRaise bool) error {
+// install stores the plugins that stages need.
+func (b builtins) install(ctx context.Context, stages []api.Stage) error {
 	for n, s := range stages[:min(len(stages), api.MaxStages)] { // more are refused later
-		if !mayRaise && !b.due(s) {
-			continue
-		}
 		if err := b.store(ctx, s); err != nil {
 			return errcode.From(err).Reword("stage %d: %s", n, errcode.From(err).Detail).With("stage", n)
 		}
@@ -79,11 +70,6 @@ func (b builtins) store(ctx context.Context, s api.Stage) error {
 	wasm, err := b.code(ctx, s)
 	if wasm == nil {
 		return err
-	}
-	if !b.missing(s) {
-		if agreed, err := b.modules.Changes.AgreeUnlessHeld(ctx, buildsVersion); !agreed {
-			return err
-		}
 	}
 	_, _, err = b.modules.PutModule(ctx, s.Module, wasm)
 	return err

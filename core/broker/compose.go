@@ -121,7 +121,8 @@ func (a *assembly) composeReconciler(to produce.Destinations, shares *catalog.Gu
 		Self: string(a.id), Meta: a.meta, Space: a.space, MaxFiles: o.MaxFiles, Logger: a.logger, Lifetime: a.ctx,
 	}
 	a.changes.Renewals = &reconcile.Renewals{Self: a.id, Meta: a.meta, Peers: a.member.Peers}
-	held := lease.New(lease.Source{Refresh: a.meta.Refresh, Image: a.meta.Image, Alone: func() bool {
+	refresh := func(ctx context.Context) error { return cmp.Or(a.meta.Refresh(ctx), a.meta.Format().CheckFloor()) }
+	held := lease.New(lease.Source{Refresh: refresh, Image: a.meta.Image, Alone: func() bool {
 		return len(a.meta.Members()) <= 1 && len(a.meta.Image().Brokers()) <= 1 && (!joined || a.fresh.IsCurrent())
 	}})
 	a.ids = controller.NewProducerIDs(a.changes.Propose)
@@ -132,7 +133,6 @@ func (a *assembly) composeReconciler(to produce.Destinations, shares *catalog.Gu
 		ID: a.id, FS: o.FS, Dir: a.dir, Stable: a.stable, Recycler: a.space.Recycler, Transport: a.member.Transport,
 		Segments: log.NewSegmentCache(reconcile.CachedSegments(o.MaxFiles)), Appends: o.Admission.Appends,
 		Tier: a.tier, Journal: a.journal, CatchUp: maintenance.Throttle(o.MoveRate), Observer: o.Observer, Logger: a.logger,
-		AllReadVersion5: func() bool { return a.meta.Image().AgreedVersion() >= metadata.SecurityVersion },
 	})
 	a.reconciler = reconcile.NewReconciler(reconcile.Reconciler{
 		Meta: a.meta, Catalog: a.catalog, Opener: a.opener, Loader: a.loader, Lease: held, Joined: joined,
@@ -171,7 +171,7 @@ func (a *assembly) composeMaintenance() {
 		Queues: func(ctx context.Context) ([]dispatch.View, error) { return a.queues.Views(ctx) }, // a.queues is set later
 	}
 	a.compaction = maintenance.NewCompaction(&maintenance.Compaction{
-		Catalog: a.catalog, Changes: a.changes, TableBytes: o.CompactTableBytes, Rate: o.CompactRate,
+		Catalog: a.catalog, TableBytes: o.CompactTableBytes, Rate: o.CompactRate,
 		Observer: o.Observer, Logger: a.logger, Lifetime: a.ctx, Readers: readers,
 		Holds: func(topic, origin string) bool { return derivestate.HoldsCompaction(a.meta.Image(), topic, origin) },
 	})
@@ -265,7 +265,7 @@ func (a *assembly) composeCoordination() {
 		Answers: a.opts.Admission.Answers, StateBudget: statebudget.New(a.opts.CoordinatorStateBytes),
 		Logger: a.logger, Tasks: &a.tasks, Lifetime: a.ctx, EnforcesAccess: a.opts.Auth.Mode == AuthOn,
 	}
-	h.Positions = &position.Validator{Reader: a.reader, Changes: a.changes, Image: a.meta.Image}
+	h.Positions = &position.Validator{Reader: a.reader, Image: a.meta.Image}
 	a.consumers, a.queues = coordination.NewGroups(h), coordination.NewQueues(h)
 	a.shares = sharegroups.New(a.consumers, a.queues)
 	a.derivations.Flow, a.transforms.KafkaReader = a.flowWithQueues, a.consumers.KafkaReader
@@ -283,7 +283,7 @@ type fillers struct {
 }
 
 func (a *assembly) composeTables(shares *catalog.GuestShares) {
-	positions := &position.Validator{Reader: a.reader, Changes: a.changes, Image: a.meta.Image}
+	positions := &position.Validator{Reader: a.reader, Image: a.meta.Image}
 	a.lookups = lookup.NewManager(lookup.Options{
 		Log: tables.Log{Positions: positions}, Image: a.meta.Image, Store: a.tableStore, Schemas: a.schemaCache,
 		Fillers: fillers{a.manager, a.links}, Refresh: a.fresh.Refresh, Unpack: shares.Unpack, Logger: a.logger,

@@ -127,7 +127,7 @@ func (d Deployments) Switch(ctx context.Context, id uint64, s api.DeploymentSwit
 // provide creates the modules and the dead-letter topic that the image of a draft must have for one of its changes.
 func (d Deployments) provide(ctx context.Context, c api.DeploymentChange, all []api.DeploymentChange) error {
 	if c.Kind != string(api.KindSink) || c.Connector == nil {
-		return d.Broker.stageTables.builtins.install(ctx, stagesOf(c), true)
+		return d.Broker.stageTables.builtins.install(ctx, stagesOf(c))
 	}
 	draft, err := Connectors(d).draft(ctx, api.KindSink, c.Name, *c.Connector, c.Version)
 	if err != nil {

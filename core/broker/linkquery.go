@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/links"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/flow"
@@ -49,9 +48,6 @@ func (p *Partitions) Answer(ctx context.Context, name string, q linkquery.Questi
 		a.Depends = b.tables.Copies.Depends(ctx, t.Name, *q.Probe)
 	}
 	if q.IdleTimeout > 0 {
-		if err := p.trackRoutes(ctx, t); err != nil {
-			return a, err
-		}
 		led := maps.Collect(t.Replicas)
 		maps.DeleteFunc(led, func(_ int32, p *partition.Partition) bool { return !p.Leads() })
 		a.Lanes = b.derivations.Manager.Lanes(ctx, t.Meta, led, q.IdleTimeout)
@@ -75,15 +71,6 @@ func (p *Partitions) Answer(ctx context.Context, name string, q linkquery.Questi
 	}
 	a.Partitions = now.Partitions
 	return a, nil
-}
-
-// trackRoutes raises the format version to the one at which computed routes enter the graph, unless it is held.
-func (p *Partitions) trackRoutes(ctx context.Context, t *catalog.TopicState) error {
-	if !p.b.derivations.Manager.Fed(t.Meta, t.Replicas) {
-		return nil
-	}
-	_, err := p.b.writer.Changes.AgreeUnlessHeld(ctx, metadata.FlowVersion)
-	return err
 }
 
 // answerSink tells a Kafka sink whether the records that it writes to a topic reach a sink of this cluster.

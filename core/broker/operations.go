@@ -55,7 +55,7 @@ func (a *assembly) composeCustody() {
 	a.ids.Recoveries = func() int { return metadata.Lineage{Image: a.meta.Image()}.Recoveries() }
 	a.custody = &custody.Service{
 		ID: a.id, Origin: a.origin, Peers: a.member.Peers, Fresh: a.fresh, Brokers: a.cluster.Brokers,
-		Changes: a.changes, Members: a.member, Tier: a.tiering, Logger: a.logger, OnTakeOver: a.connectors.TookOver,
+		Members: a.member, Tier: a.tiering, Logger: a.logger, OnTakeOver: a.connectors.TookOver,
 	}
 	a.connectors.MayDeliver = a.custody.MayDeliver
 }

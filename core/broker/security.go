@@ -140,7 +140,7 @@ func (s *Security) Roles(ctx context.Context) ([]api.Role, error) {
 	if err := s.guard.Authenticated(ctx); err != nil {
 		return nil, err
 	}
-	return s.accounts.Roles(), nil
+	return auth.Roles(), nil
 }
 
 func (s *Security) state() *metadata.Access { return s.guard.Image().Access() }

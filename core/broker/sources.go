@@ -17,7 +17,7 @@ type Sources struct{ Broker *Broker }
 func (a *assembly) composeSources() {
 	a.sourceCounts = &sources.Counts{Image: a.guard.Image}
 	connectors.Register(a.connectors, api.KindSource, sources.Kind{
-		Counts: a.sourceCounts, MaxBodyBytes: a.opts.Admission.MaxWebhookBytes, Agree: a.changes.AgreeIfKnown,
+		Counts: a.sourceCounts, MaxBodyBytes: a.opts.Admission.MaxWebhookBytes,
 	})
 }
 

@@ -92,7 +92,7 @@ func (t stageTables) of(ctx context.Context, s api.Stage, draft []byte) ([]strin
 
 // complete returns a copy of stages with the tables of each. It first installs the built-in plugins that they name.
 func (t stageTables) complete(ctx context.Context, stages []api.Stage) (_ []api.Stage, err error) {
-	if err := t.builtins.install(ctx, stages, !t.local); err != nil {
+	if err := t.builtins.install(ctx, stages); err != nil {
 		return nil, err
 	}
 	stages = slices.Clone(stages)

@@ -16,7 +16,7 @@ const (
 	Native   Kind = ""         // Wasmill's own
 	Classic  Kind = "classic"  // Kafka's, in which a member assigns
 	Consumer Kind = "consumer" // Kafka's, in which the coordinator assigns (KIP-848)
-	Share    Kind = "share"    // Kafka's, in which all members read all partitions (KIP-932); agreed version 20
+	Share    Kind = "share"    // Kafka's, in which all members read all partitions (KIP-932)
 )
 
 // Subscription is the part of a Spec that only members of the kinds Consumer and Share have. It is immutable.
@@ -39,7 +39,7 @@ func (g *Group) Become(kind Kind) bool {
 	return g.Kind == kind
 }
 
-// Settings are those that a group has as a share group; agreed version 20.
+// Settings are those that a group has as a share group.
 type Settings struct {
 	Values   map[string]string `json:"values,omitempty"` // never changed in place
 	Revision int64             `json:"revision"`         // rises with each change

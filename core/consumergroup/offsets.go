@@ -21,7 +21,7 @@ type Detail struct {
 	// coordinator sets it.
 	LogEpoch int32 `json:"log_epoch,omitempty"`
 	Gap      Gap   `json:"gap,omitzero"` // set by SetGap and kept by Store
-	// Copied means that a link stored the offset, and may replace it. It needs agreed version 12.
+	// Copied means that a link stored the offset, and may replace it.
 	Copied bool `json:"copied,omitempty"`
 }
 

@@ -22,8 +22,8 @@ var ErrRecord = errors.New("malformed record of a consumer group")
 //	["member",NAME,ID]                 what the member says of itself, and its claims
 //	["offset",NAME,TOPIC,PARTITION]    what is committed
 //	["pending",NAME,TRANSACTION]       offsets that wait for the end of a transaction
-//	["epochs",NAME,TOPIC]              leader epochs by partition; agreed version 6
-//	["classic",NAME,ID]                a member of Kafka's classic protocol; agreed version 7
+//	["epochs",NAME,TOPIC]              leader epochs by partition
+//	["classic",NAME,ID]                a member of Kafka's classic protocol
 //
 // The records of one change are in one entry of the log.
 const (

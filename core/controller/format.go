@@ -2,16 +2,14 @@ package controller
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
-// Format raises the cluster's format version when a command needs a higher one. A broker stops at an agree_version entry
-// that it does not support, even if the state machine refuses that entry. So every refusal must precede the log.
-// It is safe for concurrent use.
+// Format raises the cluster's format version. A broker stops at an agree_version entry that it does not support, even if
+// the state machine refuses that entry. So every refusal must precede the log. It is safe for concurrent use.
 type Format struct {
 	c    *Controller
 	hold atomic.Int64
@@ -42,11 +40,35 @@ func (f *Format) limitIn(image *metadata.Image) int {
 // Release ends the effect of Options.HoldVersion.
 func (f *Format) Release() { f.hold.Store(0) }
 
-// Permits reports whether all brokers accept a format version, as far as this broker's image shows.
-func (f *Format) Permits(version int) bool {
+// Raise raises the format version to the highest that all brokers have registered. It fails if that is below the floor.
+func (f *Format) Raise(ctx context.Context) error {
 	image := f.c.Image()
-	return version <= f.limitIn(image) &&
-		!slices.ContainsFunc(image.Brokers(), func(b *metadata.Broker) bool { return b.Knows < version })
+	version := f.limitIn(image)
+	for _, b := range image.Brokers() {
+		version = min(version, b.Knows)
+	}
+	if version >= metadata.FloorVersion && version > image.AgreedVersion() {
+		if _, err := f.c.Propose(ctx, metadata.AgreeVersion{Version: version}); err != nil {
+			return err
+		}
+	}
+	return f.CheckFloor()
+}
+
+// CheckFloor returns NOT_LEADER_OR_FOLLOWER while this broker must not serve, because its image is below metadata.FloorVersion.
+func (f *Format) CheckFloor() error {
+	image := f.c.Image()
+	if image.AgreedVersion() >= metadata.FloorVersion {
+		return nil
+	}
+	for _, b := range image.Brokers() {
+		if b.Knows < metadata.FloorVersion && b.ID != string(f.c.options.ID) {
+			return errcode.New(errcode.NotLeaderOrFollower, "this release needs format version %d, but broker %s supports or holds version %d: "+
+				"start all brokers with this release, or complete the upgrade to the previous release first",
+				metadata.FloorVersion, b.ID, b.Knows)
+		}
+	}
+	return errcode.New(errcode.NotLeaderOrFollower, "the broker is raising the format version from %d; retry", image.AgreedVersion())
 }
 
 // neededBy returns the format version that the cluster has after a command.
@@ -76,7 +98,7 @@ func (f *Format) check(command metadata.Command) error {
 }
 
 // checkCurrent is check, but repeats a refusal on the newest image. A broker calls it before it forwards a command,
-// because a leader of release 0.4.0 or earlier logs agree_version without a check.
+// because a leader of an earlier release could not name the remedy.
 func (f *Format) checkCurrent(ctx context.Context, command metadata.Command) error {
 	if f.check(command) == nil {
 		return nil
@@ -87,7 +109,8 @@ func (f *Format) checkCurrent(ctx context.Context, command metadata.Command) err
 	return f.check(command)
 }
 
-// raiseFor raises the format version at the leader, if a command needs that and would then succeed.
+// raiseFor raises the format version at the leader, if a command needs that and would then succeed. Brokers of the
+// previous release rely on it.
 func (f *Format) raiseFor(ctx context.Context, command metadata.Command) error {
 	c, image, needs := f.c, f.c.Image(), neededBy(command)
 	if needs <= image.AgreedVersion() {

@@ -75,7 +75,7 @@ func TestHoldLastsUntilItIsReleased(t *testing.T) {
 	f.format.hold.Store(metadata.ConnectorVersion)
 	f.propose(metadata.AgreeVersion{Version: metadata.ConnectorVersion})
 	tiered := metadata.MarkTierStore{Directory: "d", Mark: 1}
-	if _, err := f.Propose(t.Context(), tiered); !errcode.Is(err, errcode.UnsupportedVersion) || f.Format().Permits(metadata.TierVersion) {
+	if _, err := f.Propose(t.Context(), tiered); !errcode.Is(err, errcode.UnsupportedVersion) {
 		t.Fatalf("during the hold: %v", err)
 	}
 	if highest := highestInLog(t, f); highest != metadata.ConnectorVersion {
@@ -86,5 +86,22 @@ func TestHoldLastsUntilItIsReleased(t *testing.T) {
 	f.format.hold.Store(metadata.ConnectorVersion) // as after a restart with the same settings
 	if limit := f.Format().Limit(); limit != metadata.TierVersion {
 		t.Errorf("a hold below the agreed version gives the limit %d", limit)
+	}
+}
+
+func TestRaiseGoesAsFarAsAllBrokersAccept(t *testing.T) {
+	f := openFixture(t, t.TempDir())
+	for _, step := range []struct{ knows, want int }{
+		{metadata.FloorVersion - 1, 3}, // the registration needs that
+		{metadata.FloorVersion, metadata.FloorVersion},
+		{metadata.KnownVersion + 1, metadata.KnownVersion},
+	} {
+		self := register(string(f.options.ID))
+		self.Knows = step.knows
+		f.propose(self)
+		err := f.Format().Raise(t.Context())
+		if got := f.Image().AgreedVersion(); got != step.want || (err != nil) != (step.want < metadata.FloorVersion) {
+			t.Errorf("a broker that knows version %d gives version %d: %v", step.knows, got, err)
+		}
 	}
 }

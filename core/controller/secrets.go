@@ -62,9 +62,6 @@ func (e secretEraser) run(ctx context.Context) {
 // step moves the erasure on. The log is trimmed only once two snapshots cover the obsolete entries, so that one damaged
 // snapshot still costs nothing.
 func (e secretEraser) step(ctx context.Context, current *metadata.Image) (done bool, err error) {
-	if current.AgreedVersion() < metadata.SecurityVersion {
-		return true, nil
-	}
 	first, last, err := e.bounds()
 	if err != nil {
 		return false, err

@@ -34,7 +34,7 @@ func (c *Coordinator) KafkaOffsets(topics map[string]bool) (map[string][]TopicOf
 	return offsets, nil
 }
 
-// StoreGaps stores the Detail.Gap of some results of KafkaOffsets. It needs agreed version 10.
+// StoreGaps stores the Detail.Gap of some results of KafkaOffsets.
 func (c *Coordinator) StoreGaps(group string, offsets []TopicOffset) error {
 	_, err := c.change(group, func(g *consumergroup.Group, isNew bool) (*consumergroup.Group, error) {
 		if isNew {

@@ -29,7 +29,7 @@ const (
 	List      Do = "list"     // answered with all Groups of the partition, without their members
 )
 
-// Operations for Kafka clients. They need agreed version 7.
+// Operations for Kafka clients.
 const (
 	StoreOffsets  Do = "store_offsets"  // By, Offsets, Logs, and optionally Transaction
 	FetchOffsets  Do = "fetch_offsets"  // By; answered with Offsets and Unstable
@@ -45,7 +45,7 @@ const (
 // version 12.
 const CopyOffsets Do = "copy_offsets"
 
-// YieldOffsets lets CopyOffsets replace the offsets in the partitions of Offsets. It needs agreed version 19.
+// YieldOffsets lets CopyOffsets replace the offsets in the partitions of Offsets.
 const YieldOffsets Do = "yield_offsets"
 
 // Request is what a member or an administrator asks of a group.

@@ -11,7 +11,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/coordination/shareconfig"
 )
 
-// The operations for share groups. They need agreed version 20. Each is answered with Groups, of one, without members.
+// The operations for share groups. Each is answered with Groups, of one, without members.
 const (
 	ShareBeat Do = "share_beat" // Beat; also answered with Own, and Topics has only the member's
 	OpenShare Do = "open_share" // creates an empty share group unless there is one

@@ -38,7 +38,7 @@ type balance struct {
 	keys byte
 }
 
-// open reports whether the last discarded record is not acknowledged. Below metadata.FlowVersion, each version counts its
+// open reports whether the last discarded record is not acknowledged. Below format version 15, each version counted its
 // resumes from 0.
 func (b *balance) open(d *metadata.Derivation) bool {
 	return b.resumed == uint64(d.Resumed) || b.version != d.Version && d.Resumed == 0
@@ -63,7 +63,7 @@ type book struct {
 
 	mu      sync.Mutex // guards the fields below
 	current balance
-	saved   balance // at the last save; used while the cluster's format version cannot store accounts
+	saved   balance // at the last save
 }
 
 // add counts records that the task has finished with.
@@ -120,15 +120,12 @@ func (b *book) noteKeys(keys byte) {
 	b.current.keys = keys
 }
 
-// prefix returns the stored form of the account, or "" if the cluster cannot read it.
+// prefix returns the stored form of the account.
 func (b *book) prefix(image *metadata.Image) string {
-	if image.AgreedVersion() < metadata.WatermarkVersion {
-		return ""
-	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var stored []byte
-	if b.current.tally.HasLookups() && image.AgreedVersion() >= metadata.DefaultsVersion {
+	if b.current.tally.HasLookups() && image.Upgraded() {
 		stored = b.current.tally.AppendLookups(binary.AppendUvarint([]byte{lookupsMark}, b.current.lookupsVersion))
 	}
 	stored = binary.AppendUvarint(append(stored, accountMark|b.current.keys|b.current.parts.Byte()), b.current.version)

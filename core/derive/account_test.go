@@ -75,14 +75,6 @@ func TestAccountIsExactAcrossKills(t *testing.T) {
 	}
 }
 
-func TestAccountIsNotStoredBeforeItsFormatVersion(t *testing.T) {
-	m, source, _ := restingTask(t)
-	m.Close()
-	if plan := source.positions["derivation/7/0"].Plan; plan == "" || plan[0] == accountMark {
-		t.Errorf("the saved plan is %q, which an older broker cannot read", plan)
-	}
-}
-
 func TestPauseStopsBeforeTheRecord(t *testing.T) {
 	for command, reason := range map[string]string{"r": "rejected the record at offset 2: " + wasmtest.CommandMessage, "b": "failed on the record at offset 2"} {
 		c := newCluster(map[string]int{"source": 1, "derived": 1})

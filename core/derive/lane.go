@@ -120,7 +120,7 @@ func (t *task) resumeLane(ctx context.Context) error {
 
 // withLane returns the positions of an entry that saves the task's position.
 func (t *task) withLane(position partition.Position) []partition.Position {
-	if position.Next <= t.saved || t.saved < 0 || !hasWatermarks(t.Loader.Image()) {
+	if position.Next <= t.saved || t.saved < 0 {
 		return []partition.Position{position}
 	}
 	lane := partition.OffsetPosition(laneOriginOf(t.meta.ID, t.number), position.Next)
@@ -146,7 +146,7 @@ func (s *stretch) observe(result *pipeline.Result, first, end int) {
 func (s *stretch) clockOf(observed streamtime.Lane) streamtime.Clock {
 	retimed := s.through.TimeTraits().SetsTimestamps || s.state == nil && observed.Shifted || s.state != nil && s.state.Retimed
 	switch {
-	case retimed || s.Loader.Image().AgreedVersion() < metadata.DefaultsVersion:
+	case retimed || !s.Loader.Image().Upgraded():
 		return streamtime.ProducerClock
 	case s.appendTime:
 		return streamtime.BrokerClock

@@ -83,7 +83,7 @@ func (m *Manager) Fed(topic *metadata.Topic, replicas iter.Seq2[int32, *partitio
 
 // Lanes answers linkquery.Question.IdleTimeout for the partitions of a topic that this broker leads.
 func (m *Manager) Lanes(ctx context.Context, topic *metadata.Topic, led map[int32]*partition.Partition, timeout time.Duration) (lanes []linkquery.Lane) {
-	o, g := &m.options, graph{Manager: m, exported: true}
+	o, g := &m.options, graph{Manager: m}
 	if topic.Link != nil {
 		return m.relayedLanes(topic, led, timeout)
 	}
@@ -92,7 +92,7 @@ func (m *Manager) Lanes(ctx context.Context, topic *metadata.Topic, led map[int3
 		known := p.Inflow()
 		in := o.inflowOf(topic, number, known, declared)
 		l := linkquery.Lane{Partition: number}
-		l.Fed = (in.Fed || len(declared) > 0) && hasWatermarks(o.Loader.Image())
+		l.Fed = in.Fed || len(declared) > 0
 		if l.Quiet = streamtime.Forever; l.Fed {
 			l.Watermark, _ = m.exports.get(g, exportKey{topic.ID, timeout}).Watermark(ctx, in, declared...)
 			l.Holder, l.Timer.Holder = "", "" // the link's user may not describe them

@@ -2,9 +2,7 @@ package derive
 
 import (
 	"context"
-	"fmt"
 
-	"github.com/wasmill/wasmill/core/errcode"
 	flowgraph "github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -36,12 +34,7 @@ func (t linkedTime) admitsUnmarked(ctx context.Context, source *metadata.Topic) 
 	if !t.reachesStreamTime(ctx, t.meta.Name) {
 		return true, nil
 	}
-	err := t.Flow.StoreFed(ctx, source)
-	if errcode.Is(err, errcode.UnsupportedVersion) {
-		err = fmt.Errorf("derivations or routes have filled the original of topic %s, and stream time follows their watermark only from "+
-			"format version %d; upgrade all brokers and finalize the upgrade", source.Name, metadata.FlowVersion)
-	}
-	return false, err
+	return false, t.Flow.StoreFed(ctx, source)
 }
 
 // reachesStreamTime reports whether a derivation, or one behind it, may use stream time.

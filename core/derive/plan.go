@@ -39,18 +39,16 @@ func (t *task) current() (transform.Plan, error) {
 	if m != nil { // a record from before a growth may keep its number only if the output has the count of that time
 		source.Partitions = min(source.Partitions, m.PartitionsAt(t.number, t.next.Load()))
 	}
-	named := t.Loader.Image().AgreedVersion() >= metadata.TableVersion
-	topics := transform.NewPlanned(stepTopics{t}, t.pipeline, transform.Plan{Version: t.meta.Version, Sources: source.Partitions, Named: named}, false)
+	topics := transform.NewPlanned(stepTopics{t}, t.pipeline, transform.Plan{Version: t.meta.Version, Sources: source.Partitions, Named: true}, false)
 	if _, err := topics.Topic(t.meta.Output); err != nil {
 		return transform.Plan{}, err
 	}
 	plan := topics.Plan()
 	// A version that is already running keeps its partitioning, so that no key moves in the middle of the stream.
-	plan.Rekey = t.plan.Rekey ||
-		t.plan.Version != t.meta.Version && t.Loader.Image().AgreedVersion() >= transform.RekeyVersion
+	plan.Rekey = t.plan.Rekey || t.plan.Version != t.meta.Version
 	plan.ByKey = t.plan.ByKey
 	if t.plan.Version != t.meta.Version {
-		plan.ByKey = t.pipeline.Partitioning().Rekeys && t.Loader.Image().AgreedVersion() >= metadata.FlowVersion
+		plan.ByKey = t.pipeline.Partitioning().Rekeys
 	}
 	plan.Held = t.plan.Held || t.mustHold()
 	for _, target := range t.targets {

@@ -17,7 +17,7 @@ import (
 func (g graph) noteRoutes(ctx context.Context, t *task, outputs []transform.Output) error {
 	image, id := g.options.Loader.Image(), t.meta.ID
 	d := image.DerivationByID(id)
-	if d == nil || len(t.targets) < 2 || g.options.Flow == nil || image.AgreedVersion() < metadata.FlowVersion {
+	if d == nil || len(t.targets) < 2 || g.options.Flow == nil {
 		return nil
 	}
 	edges, note := flows.Of(image).From(flowgraph.Derivation.Named(d.Name)), metadata.NoteRoutes{ID: id}

@@ -15,8 +15,10 @@ import (
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
+	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
@@ -325,14 +327,12 @@ func testGroupsOfThePlugin(t *testing.T, b *builtins) {
 // testRekeyAcrossUpgrade sends one key through every partition. A running version keeps its partitioning.
 func testRekeyAcrossUpgrade(t *testing.T, b *builtins) {
 	f := b.newFlow(t, map[string]int{"orders": 4, "shops": 4})
-	upgraded := f.image.Load()
-	older := metadata.NewImage()
-	commands := []metadata.Command{metadata.AgreeVersion{Version: metadata.FlowVersion - 1}}
-	for _, topic := range upgraded.Topics() {
-		commands = append(commands, metadata.CreateTopic{Name: topic.Name, Partitions: topic.Partitions})
+	for number := range 4 { // release 0.4.0 has begun the first version
+		position := partition.OffsetPosition(fmt.Sprint("derivation/1/", number), 0)
+		position.Plan = transform.Plan{Version: 1, Sources: 4, Rekey: true}.Encode()
+		_, err := f.at("orders", number).Append(t.Context(), partition.Append{Positions: []partition.Position{position}})
+		f.check(err)
 	}
-	f.image.Store(older)
-	f.apply(slices.Concat(commands, b.added)...)
 	f.derive("orders", "shops", off, byShop)
 	total := 0
 	expect := func(when string, want map[int]int) {
@@ -360,10 +360,9 @@ func testRekeyAcrossUpgrade(t *testing.T, b *builtins) {
 		}
 	}
 	spread := map[int]int{0: 1, 1: 1, 2: 1, 3: 1}
-	expect("before the upgrade", spread)
-	f.apply(metadata.AgreeVersion{Version: metadata.FlowVersion})
-	f.restart()
 	expect("after the upgrade", spread)
+	f.restart()
+	expect("in the same version", spread)
 	f.derive("orders", "shops", off, byShop, builtin("filter", `{"keep":"key == 'a'"}`))
 	for _, when := range []string{"in a new version", "after a restart"} {
 		expect(when, map[int]int{int(record.PartitionForKey([]byte("a"), 4)): 4})

@@ -221,9 +221,8 @@ func (t *task) appendCheckpoint(ctx context.Context, data []byte, next int64) er
 		return err
 	}
 	position := partition.OffsetPosition(t.origin, next)
-	if position.Plan = t.book.prefix(t.Loader.Image()); position.Plan != "" {
-		position.Plan += t.lane.Encode() // a crash can keep the source from getting it, and the records are not read again
-	}
+	// A crash can keep the source from getting the lane, and the records are not read again.
+	position.Plan = t.book.prefix(t.Loader.Image()) + t.lane.Encode()
 	done, err := log.Append(ctx, partition.Append{Data: data, Positions: []partition.Position{position}, Fence: t.fence, Guard: t.guard})
 	if err == nil && done.Duplicate {
 		err = errors.New("an earlier attempt wrote a checkpoint; loading it")
@@ -273,7 +272,6 @@ func (s *stretch) withState(ctx context.Context) (_ context.Context, end func(ke
 		return ctx, func(bool) {}
 	}
 	s.state, s.stateBefore = &pipeline.State{Table: s.table, Begin: s.begin, End: s.end, Held: s.plan.Held}, s.table.Usage().Bytes
-	s.state.NoCounters = s.Loader.Image().AgreedVersion() < metadata.InputsVersion
 	s.state.NoOffers = s.finishing() // transform.Outputs.Check then remembers what it has refused
 	table, local := s.table, s.local.Load().copy
 	table.SetLimit(int(local.Share()))

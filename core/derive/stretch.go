@@ -14,7 +14,6 @@ import (
 	"github.com/wasmill/wasmill/core/internal/transforms/answers"
 	"github.com/wasmill/wasmill/core/internal/transforms/barrier"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
@@ -276,7 +275,7 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 	s.noteOrigin(batch)
 	ctx = transform.WithInput(ctx, s.input())
 	in := transform.Input{Topic: sourceOf(s.meta, s.input()), Partition: s.number, Place: abi.PlaceDerivation, Leave: s.leave}
-	if s.through.Partitioning().Rekeys && s.Loader.Image().AgreedVersion() >= metadata.FlowVersion {
+	if s.through.Partitioning().Rekeys {
 		in.Rekey = (&tombstoneCheck{stretch: s, ctx: ctx, base: batch.BaseOffset()}).check
 	}
 	skipped := skips{s, batch.BaseOffset()}

@@ -69,7 +69,7 @@ func (t *task) writers() (in streamtime.Inflow, declared []uint64) {
 
 // mustHold reports whether records must stop advancing stream time. That changes their results, so it takes a new plan.
 func (t *task) mustHold() bool {
-	if t.plan.Held || !t.stateful() || !hasWatermarks(t.Loader.Image()) {
+	if t.plan.Held || !t.stateful() {
 		return false
 	}
 	in, _ := t.writers()
@@ -82,7 +82,7 @@ func (t *task) mustHold() bool {
 func (s *stretch) mustRepeatHeld(held bool) (bool, error) {
 	image := s.Loader.Image()
 	switch {
-	case held || !s.future.reached || s.finishing() || s.unknown != nil || !s.through.Partitioning().UsesTime || !hasWatermarks(image):
+	case held || !s.future.reached || s.finishing() || s.unknown != nil || !s.through.Partitioning().UsesTime:
 		return held, nil
 	case !isLinked(image, s.meta.Topic):
 		return true, nil
@@ -106,7 +106,7 @@ func (t *task) tick(ctx context.Context) error {
 	k.wake = time.Time{}
 	onlyRecords := !t.plan.Held && !t.followsClock(t.meta, t.lane.Clock) // advance stream time
 	overdue := slices.ContainsFunc(stages, isOverdue)
-	if len(stages) == 0 || !hasWatermarks(t.Loader.Image()) || onlyRecords && !overdue {
+	if len(stages) == 0 || onlyRecords && !overdue {
 		k.waitingFor = "a later record"
 		return nil
 	}

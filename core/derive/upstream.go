@@ -48,12 +48,7 @@ type remoteReporter interface {
 }
 
 // graph implements streamtime.Graph.
-type graph struct {
-	*Manager
-	// exported answers links. It adds the routes of write pipelines at any format version, because a broker that does not report
-	// them holds only the windows of the link's target.
-	exported bool
-}
+type graph struct{ *Manager }
 
 func (m *Manager) newTracker(d *metadata.Derivation) *streamtime.Tracker {
 	tracker := streamtime.NewTracker(graph{Manager: m}, d.ID, idleTimeout(d))
@@ -136,7 +131,6 @@ func (g graph) feeders(image *metadata.Image, d *metadata.Derivation) (ids []uin
 	if isLinked(image, d.Topic) {
 		return nil
 	}
-	withPipelines := g.exported || g.options.Flow != nil && image.AgreedVersion() >= metadata.FlowVersion
 	edges := flows.Of(image).Writers(d.Topic)
 	for i := 0; i < len(edges); i++ {
 		switch e := edges[i]; {
@@ -147,7 +141,7 @@ func (g graph) feeders(image *metadata.Image, d *metadata.Derivation) (ids []uin
 					ids = append(ids, step.ID)
 				}
 			}
-		case e.From.Kind == flowgraph.Pipeline && withPipelines:
+		case e.From.Kind == flowgraph.Pipeline && g.options.Flow != nil:
 			id := streamtime.PipelineID(uint64(image.Topic(e.From.Name).ID))
 			if slices.Contains(ids, id) {
 				continue
@@ -212,7 +206,7 @@ func (m *Manager) pipelineReports(id metadata.TopicID) []streamtime.Report {
 // reports them.
 func (m *Manager) AddStreamTimes(ctx context.Context, id uint64, progress []Progress) {
 	of, exists := graph{Manager: m}.Upstream(id)
-	if !exists || len(m.Pipeline(id).StateNames()) == 0 || !hasWatermarks(m.options.Loader.Image()) {
+	if !exists || len(m.Pipeline(id).StateNames()) == 0 {
 		return
 	}
 	reports := graph{Manager: m}.Reports(ctx, of)
@@ -229,8 +223,4 @@ func (o *Options) unstoredFed(t *metadata.Topic, number int32) bool {
 func isLinked(image *metadata.Image, topic string) bool {
 	t := image.Topic(topic)
 	return t != nil && t.Link != nil
-}
-
-func hasWatermarks(image *metadata.Image) bool {
-	return image.AgreedVersion() >= metadata.WatermarkVersion
 }

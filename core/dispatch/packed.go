@@ -19,7 +19,7 @@ type Run struct {
 	Records int           `json:"records"`
 }
 
-// Pack moves the received records into a.Packed, if one batch can hold them. Brokers before format version 20 cannot unpack them.
+// Pack moves the received records into a.Packed, if one batch can hold them.
 func (a *Answer) Pack() {
 	var builder record.Builder
 	var runs []Run

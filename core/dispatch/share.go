@@ -8,7 +8,7 @@ import (
 	"github.com/wasmill/wasmill/core/queue"
 )
 
-// The operations for share groups. They need agreed version 20.
+// The operations for share groups.
 const (
 	SettleRanges Do = "settle_ranges" // Source, Lease, Ranges, Receiving; answered with Refusals
 	EndLeases    Do = "end_leases"    // Lease

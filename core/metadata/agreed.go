@@ -6,17 +6,19 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 )
 
-// The brokers of a cluster may be of several versions, and an older one must never meet a command that it does
-// not know: it would have to stop. So the image has the version that all brokers have agreed on, and a command
-// of a later version is not proposed before AgreeVersion is applied. A broker that does not know the agreed
-// version itself refuses the image.
+// A broker stops at a command that it does not know. The image therefore has the format version that all brokers have
+// agreed on, and a command of a later version is not proposed before AgreeVersion is applied. Each release has one version.
+const (
+	// FloorVersion is that of the previous release. A broker raises older data to it before it serves.
+	FloorVersion = MaintenanceVersion
+	// KnownVersion is that of this release. See Image.Upgraded.
+	KnownVersion = DefaultsVersion
+)
+
+// The history of the format. Only this package compares with it, because old logs must replay as they first ran.
 const (
 	// FirstVersion is agreed on as long as nothing else is. Its commands are those of version 1.
 	FirstVersion = 1
-	// KnownVersion is the newest that this broker knows. Version 4 also stands for internal topics, and
-	// entries of partitions, that earlier ones would take for something else. Version 6 adds leader epochs to the
-	// state of consumers, and partition snapshots without the aborted transactions that compaction has removed.
-	KnownVersion = DefaultsVersion
 	// SecurityVersion adds users, tokens, ACLs, quotas, secrets, stage routes and owners of producer ids. It also covers
 	// re-keying derivations, and the groups, transactions and topic settings of Kafka clients.
 	SecurityVersion = 7
@@ -61,7 +63,8 @@ type AgreeVersion struct {
 }
 
 // agreedSince is the agreed version that commands need, by their version, where it is not FirstVersion. A
-// command that is new, or of a new version, gets a line, and the first such one after a release a new KnownVersion.
+// command that is new, or of a new version, gets a line with KnownVersion. The lines below FloorVersion apply while this
+// broker leads the metadata of a cluster that has not reached it.
 var agreedSince = map[string]map[int]int{
 	"create_topic":          {2: 2, 3: 3, 4: 7, 5: 8, 6: 12, 7: 13, 8: 14, 9: 15},
 	"alter_topic":           {2: 2, 3: 3, 4: 7, 5: 8, 6: 12, 7: 13, 8: 15},
@@ -134,6 +137,10 @@ func Needs(c Command) int {
 
 // AgreedVersion is what every broker of the cluster knows.
 func (i *Image) AgreedVersion() int { return max(FirstVersion, i.agreed) }
+
+// Upgraded reports whether the cluster has the format version of this release. Until then, a broker may write and send only
+// what the previous release reads. It is the only test of the format version that a feature needs.
+func (i *Image) Upgraded() bool { return i.agreed >= KnownVersion }
 
 func (AgreeVersion) kind() (string, int) { return "agree_version", 1 }
 

@@ -85,7 +85,7 @@ func (SetQuota) kind() (string, int)       { return "set_quota", 1 }
 func (DeleteQuota) kind() (string, int)    { return "delete_quota", 1 }
 
 func (c AddACLs) kind() (string, int) {
-	return "add_acls", since(2, slices.ContainsFunc(c.ACLs, ACL.NamesConnectors))
+	return "add_acls", since(2, slices.ContainsFunc(c.ACLs, ACL.namesConnectors))
 }
 
 // userPrefix turns a user name into a principal.

@@ -223,5 +223,5 @@ func (cs Connectors) orphan(principal string, at time.Time) {
 	}
 }
 
-// NamesConnectors reports whether the ACL needs ConnectorVersion.
-func (a ACL) NamesConnectors() bool { return slices.Contains(connectorKinds, a.ResourceType) }
+// namesConnectors reports whether the ACL needs ConnectorVersion.
+func (a ACL) namesConnectors() bool { return slices.Contains(connectorKinds, a.ResourceType) }

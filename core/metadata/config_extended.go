@@ -26,7 +26,8 @@ const (
 	logAppendTime = "LogAppendTime"
 )
 
-// SetsExtendedKey reports whether a command sets a key that only an extended configuration has, or compression.type.
+// SetsExtendedKey reports whether a command has a setting that only an extended configuration has, or compression.type.
+// A number that is out of range is no such setting.
 func SetsExtendedKey(c Command) bool {
 	var set map[string]string
 	switch c := c.(type) {
@@ -40,7 +41,7 @@ func SetsExtendedKey(c Command) bool {
 			return true
 		}
 	}
-	return false
+	return setsSubject(set) || setsAppendTime(set) || enablesTiering(set)
 }
 
 // extendedKey is a key that only an extended configuration has.

@@ -7,9 +7,9 @@ import (
 	"github.com/wasmill/wasmill/core/immutable"
 )
 
-// EndedRoutes returns the topics that a write pipeline can route to in the receiver's image, but no longer in next. It omits
+// endedRoutes returns the topics that a write pipeline can route to in the receiver's image, but no longer in next. It omits
 // those that have Topic.Fed, or are deleted.
-func (h History) EndedRoutes(next *Image) (ended []TopicID) {
+func (h History) endedRoutes(next *Image) (ended []TopicID) {
 	for name := range immutable.Differing(h.pipelines, next.pipelines, same) {
 		n := flow.Pipeline.Named(name)
 		if h.Pipeline(name) == nil {
@@ -25,12 +25,12 @@ func (h History) EndedRoutes(next *Image) (ended []TopicID) {
 	return ended
 }
 
-// keepRoutes sets Topic.Fed in next for the EndedRoutes. A partition cannot tell routed records from those of producers.
+// keepRoutes sets Topic.Fed in next for the endedRoutes. A partition cannot tell routed records from those of producers.
 func (h History) keepRoutes(next *Image) {
 	if next.agreed < FlowVersion {
 		return
 	}
-	for _, id := range h.EndedRoutes(next) {
+	for _, id := range h.endedRoutes(next) {
 		t := *next.TopicByID(id)
 		t.Fed = true
 		next.putTopic(&t)

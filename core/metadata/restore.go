@@ -8,9 +8,6 @@ import (
 	"github.com/wasmill/wasmill/core/immutable"
 )
 
-// brokersVersion is the agreed version that introduced registered brokers.
-const brokersVersion = 3
-
 // Restoration describes the cluster that a backup is restored to.
 type Restoration struct {
 	// Brokers are the members. Without any, the cluster is one broker that others can join.
@@ -32,8 +29,8 @@ func Restore(old *Image, r Restoration) (*Image, error) {
 	for _, directory := range (Lineage{old}).countersBelow(counterKey("tier", "")) { // it needs none of their objects
 		next.counters = next.counters.Without(counterKey("tier", directory))
 	}
+	next.agreed = max(next.agreed, FloorVersion) // a majority can then serve before the others have registered
 	for _, b := range r.Brokers {
-		next.agreed = max(next.agreed, brokersVersion)
 		b.Knows = next.agreed // until the broker registers itself
 		check := RegisterBroker{ID: b.ID, Incarnation: b.ID, Peer: b.Peer, HTTP: b.Peer, Rack: b.Rack, Knows: b.Knows}
 		if err := check.check(next.agreed); err != nil {

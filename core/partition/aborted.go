@@ -34,9 +34,9 @@ func (m *machine) abortedCount() int {
 
 // forgetCompacted drops the aborted transactions whose records compaction has removed. Replicas compact independently,
 // so their lists differ. Each list covers all aborted records in the replica's own log.
-func (m *machine) forgetCompacted(allowed func() bool) {
+func (m *machine) forgetCompacted() {
 	end := compactedEnd(m.log)
-	if end == 0 || m.abortedCount() == 0 || allowed == nil || !allowed() {
+	if end == 0 || m.abortedCount() == 0 {
 		return
 	}
 	m.stateMu.Lock()

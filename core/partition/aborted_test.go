@@ -12,9 +12,7 @@ import (
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
-var forgetting = Compaction{
-	TableBytes: 1 << 10, Work: func(int) error { return nil }, MayForgetAborted: func() bool { return true },
-}
+var forgetting = Compaction{TableBytes: 1 << 10, Work: func(int) error { return nil }}
 
 // TestRestoreRecoversForgottenAborts: a follower that keeps its uncompacted log must not expose aborted records.
 func TestRestoreRecoversForgottenAborts(t *testing.T) {

@@ -144,7 +144,7 @@ func TestTieredPartitionAgreesWithAModel(t *testing.T) {
 			"purge": func(rt *rapid.T) {
 				var err error
 				m.logStart, err = m.DeleteRecords(t.Context(), rapid.Int64Range(0, m.Bounds().HighWatermark/2).Draw(rt, "before"))
-				_, erasing := m.Compact(Compaction{Work: func(int) error { return nil }, MayErase: func() bool { return true }})
+				_, erasing := m.Compact(Compaction{Work: func(int) error { return nil }})
 				succeeds(rt, err, erasing)
 			},
 		})

@@ -100,7 +100,7 @@ func (h Hold) Capture(ctx context.Context) (*Capture, error) {
 		p.archive.pins.Add(1)
 	}
 	s.tier = tier.Manifest{} // a restored cluster must not know this cluster's objects
-	c.State = s.encodeFor(true)
+	c.State = s.encode()
 	p.captures.set.Store(c, nil)
 	return c, nil
 }

@@ -14,12 +14,6 @@ type Compaction struct {
 	TableBytes int64 // memory for keys
 	// Work is called before so many bytes are read or written. It may wait; an error of it ends the compaction.
 	Work func(bytes int) error
-	// MayForgetAborted reports whether all brokers can restore a snapshot that omits the aborted transactions which
-	// compaction has removed. nil means false.
-	MayForgetAborted func() bool
-	// MayErase reports whether all brokers can read compacted segments, which the erasure of purged records writes for any
-	// topic. nil means false.
-	MayErase func() bool
 	// Holds reports whether the records from an origin's position on must stay. nil means false.
 	Holds func(origin string) bool
 	// Unread returns the first offset that a reader has yet to read. Compaction stops there, unless Config.CompactWithin has
@@ -68,7 +62,7 @@ func (m *maintainer) Compact(o Compaction) (log.Compacted, error) {
 		return log.Compacted{}, nil
 	}
 	defer m.life.work.Done()
-	erase := m.purged.overdue() && o.MayErase != nil && o.MayErase()
+	erase := m.purged.overdue()
 	compact := c.Compact && m.machine.manifest().End() == 0 // a tombstone must outlive the remote records that it deletes
 	if !compact && !erase || !ok || aged == 0 {
 		return log.Compacted{}, nil
@@ -102,7 +96,7 @@ func (m *maintainer) Compact(o Compaction) (log.Compacted, error) {
 	var err error
 	if compact {
 		done, err = m.log.Compact(options)
-		m.machine.forgetCompacted(o.MayForgetAborted)
+		m.machine.forgetCompacted()
 		if o.TombstonesDue != nil && m.log.HasTombstonesFrom(options.Now.Add(-c.TombstoneAge)) {
 			o.TombstonesDue()
 		}

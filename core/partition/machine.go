@@ -20,10 +20,9 @@ const maxStateBytes = 256 << 20
 // machine applies committed entries to the partition's state, and answers questions about that state. It implements
 // replica.StateMachine.
 type machine struct {
-	name          string
-	log           *log.Log
-	marks         *watermarks
-	readsVersion5 func() bool // see Options.AllReadVersion5
+	name  string
+	log   *log.Log
+	marks *watermarks
 
 	// stateMu covers state, aging and produced: for writing while a batch of entries is applied, for reading during a look-up.
 	stateMu  sync.RWMutex
@@ -59,10 +58,9 @@ func (m *machine) Apply(entries []replica.Entry) (applied int, err error) {
 
 // Snapshot copies the state; the records stay in the log.
 func (m *machine) Snapshot() (io.WriterTo, error) {
-	version5 := m.readsVersion5 != nil && m.readsVersion5()
 	m.stateMu.RLock()
 	defer m.stateMu.RUnlock()
-	return bytes.NewReader(m.state.encodeFor(version5)), nil
+	return bytes.NewReader(m.state.encode()), nil
 }
 
 // Pass lets readers see records which the state knows already.

@@ -253,7 +253,9 @@ func (m *maintainer) dropSegments() error {
 		}
 		m.logger.Info(message, "segments", trimmed.Segments, "bytes", trimmed.Bytes,
 			"log_start_offset", start, "local_start_offset", trimmed.StartOffset)
-		m.machine.forgetCompacted(func() bool { return archived > 0 }) // the tier store has no aborted records
+		if archived > 0 { // the tier store has no aborted records
+			m.machine.forgetCompacted()
+		}
 	}
 	return nil
 }

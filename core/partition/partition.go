@@ -69,9 +69,7 @@ type Options struct {
 	CatchUp func(ctx context.Context, bytes int) error
 	// Uptime is a monotonic clock, which no setting of the system clock moves; nil: the process's.
 	Uptime func() time.Duration
-	// AllReadVersion5 reports whether all brokers can restore a snapshot of version 5. nil means false.
-	AllReadVersion5 func() bool
-	Remote          *tier.Remote // the partition's part of the tier store; nil disables tiered storage
+	Remote *tier.Remote // the partition's part of the tier store; nil disables tiered storage
 }
 
 // Config is what a topic's configuration says about each of its partitions.
@@ -188,7 +186,7 @@ func (p *Partition) connect(o Options) {
 	p.membership = membership{name: p.name, logger: p.logger, life: &p.life, replica: p.replica, log: p.log}
 	p.watermarks = watermarks{life: &p.life}
 	p.machine = machine{
-		name: p.name, log: p.log, marks: marks, readsVersion5: o.AllReadVersion5,
+		name: p.name, log: p.log, marks: marks,
 		state: newState(), aging: retentionClock{uptime: o.Uptime},
 	}
 	p.durable = durable{ops: &p.ops, life: &p.life, replica: p.replica, log: p.log, members: members, marks: marks}

@@ -168,7 +168,7 @@ func TestStateWithSerialsGolden(t *testing.T) {
 	s := newState()
 	s.remember(7, &producer{epoch: 3, serial: 2, returning: true})
 	s.open[7], s.forgottenBelow = openTransaction{epoch: 3, serial: 2, first: 5}, 10
-	written := s.encodeFor(false)
+	written := s.encode()
 	if got, err := decodeState(written); hex.EncodeToString(written) != golden || err != nil || !reflect.DeepEqual(got, s) {
 		t.Errorf("%x is read as %+v, %v", written, got, err)
 	}
@@ -176,15 +176,6 @@ func TestStateWithSerialsGolden(t *testing.T) {
 		if _, err := decodeState(written[:end]); !errors.Is(err, ErrState) {
 			t.Errorf("the first %d bytes: %v", end, err)
 		}
-	}
-}
-
-func TestForgottenProducersNeedAgreementToBeStored(t *testing.T) {
-	s := transactionalState()
-	before := s.encode()
-	s.forgottenBelow = 10
-	if !slices.Equal(s.encodeFor(false), before) || s.encodeFor(true)[4] != 5 {
-		t.Errorf("written as %x and %x", s.encodeFor(false), s.encodeFor(true))
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 
 // The snapshot of a partition, little-endian; integrity is the snapshot store's duty:
 //
-//	u32 magic "WMPS", u16 version (3 to 6), i64 next, i64 logStart, i64 lastMs,
+//	u32 magic "WMPS", u16 version (1 to 6), i64 next, i64 logStart, i64 lastMs,
 //	i64 passed, i64 jump by, i64 jump at: versions 1 and 2 had none
 //	u32 producers, each: i64 id, i16 epoch, i64 lastMs, u8 n, n * (i32 first, i32 last, i64 offset), plan
 //	u32 positions, each: i64 0 (earlier versions: when it was written), u16 length, position as in an entry, plan
@@ -24,27 +24,20 @@ import (
 //	version 6: a tier.Manifest
 const (
 	stateMagic         = 0x53504d57
-	stateTiered        = 6 // written only for a partition that was tiered, which all brokers know then
-	stateVersion       = 5 // written only if it has something to add, and all brokers know it
-	stateTransactional = 4 // written only if there are transactions, which all brokers know then
+	stateTiered        = 6 // written for a partition that was tiered
+	stateVersion       = 5 // written for any other
+	stateTransactional = 4 // the first version with transactions
 	statePlanned       = 2 // the first version with plans
 	stateClocked       = 3 // the first version with more of the clock than lastMs
 )
 
 // encode writes the state in canonical order.
-func (s *state) encode() []byte { return s.encodeFor(true) }
-
-// encodeFor is encode that omits what was forgotten unless all brokers read version 5. Serials imply that they do.
-func (s *state) encodeFor(version5 bool) []byte {
+func (s *state) encode() []byte {
 	le := binary.LittleEndian
 	b := le.AppendUint32(nil, stateMagic)
-	version := uint16(stateClocked)
+	version := uint16(stateVersion)
 	if s.tier.Sequence > 0 {
 		version = stateTiered
-	} else if version5 && s.forgottenBelow > 0 || s.hasSerials() {
-		version = stateVersion
-	} else if len(s.open)+s.abortedCount > 0 {
-		version = stateTransactional
 	}
 	b = le.AppendUint16(b, version)
 	for _, v := range []int64{s.next, s.logStart, s.lastMs, s.passed, s.jump.by, s.jump.at} {
@@ -64,30 +57,11 @@ func (s *state) encodeFor(version5 bool) []byte {
 		b = appendPosition(b, p)
 		b = appendPlan(b, p.Plan)
 	}
-	if version >= stateTransactional {
-		b = s.appendTransactions(b)
-	}
-	if version >= stateVersion {
-		b = s.appendSerials(b, ids)
-	}
+	b = s.appendSerials(s.appendTransactions(b), ids)
 	if version == stateTiered {
 		b = s.tier.Encode(b)
 	}
 	return b
-}
-
-func (s *state) hasSerials() bool {
-	for _, p := range s.producers {
-		if p.serial > 0 {
-			return true
-		}
-	}
-	for _, open := range s.open {
-		if open.serial > 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // appendSerials writes the part of version 5. It reuses ids, which are those of all producers, sorted.

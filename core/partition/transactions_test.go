@@ -1,10 +1,8 @@
 package partition
 
 import (
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -262,10 +260,7 @@ func TestStateWithTransactionsGolden(t *testing.T) {
 	golden := "574d5053" + "0400" + strings.Repeat("00", 6*8+4+4) +
 		"01000000" + "0700000000000000" + "0300" + "0500000000000000" +
 		"01000000" + "0800000000000000" + "0100000000000000" + "0400000000000000"
-	s := transactionalState()
-	if got, err := decodeState(s.encode()); hex.EncodeToString(s.encode()) != golden || err != nil || !reflect.DeepEqual(got, s) {
-		t.Errorf("%x is read as %+v, %v", s.encode(), got, err)
-	}
+	wantStored(t, golden, transactionalState())
 }
 
 // TestTransactionInASharedEntry: readers stop before the entry, as the log is read in whole entries.

@@ -23,20 +23,20 @@ const (
 	CallCheckKey                      // CheckKey, answered with Done
 	CallPlan                          // Plan, answered with PlanIs
 	CallDescribe                      // Describe, answered with Described
-	CallServe                         // Serve, answered with Done
+	_                                 // sent only to brokers before format version 8
 	CallDerivation                    // Derivation, answered with Derived
 	CallMeasure                       // Measure, answered with Measured
 	CallClaim                         // Claim, answered with PositionIs
 	CallCoordinate                    // Coordinate, answered with Coordinated
 	CallProduceIn                     // ProduceIn, answered with Produced
-	CallFetchEpochs                   // Fetch, answered with FetchedEpochs; agreed version 6
-	CallValidate                      // Validate, answered with Validated; agreed version 6
-	CallOnBehalf                      // OnBehalf, answered with Charged; agreed version 7
-	CallAppendThrough                 // AppendThrough, answered with Appended; agreed version 9
-	CallReport                        // Report, answered with Reported; agreed version 10
-	CallDescribeTiers                 // Describe, answered with DescribedTiers; agreed version 13
-	CallMeasureTiers                  // Measure, answered with MeasuredTiers; agreed version 13
-	CallReportTimers                  // Report, answered with ReportedTimers; agreed version 15
+	CallFetchEpochs                   // Fetch, answered with FetchedEpochs
+	CallValidate                      // Validate, answered with Validated
+	CallOnBehalf                      // OnBehalf, answered with Charged
+	CallAppendThrough                 // AppendThrough, answered with Appended
+	CallReport                        // Report, answered with Reported
+	CallDescribeTiers                 // Describe, answered with DescribedTiers
+	CallMeasureTiers                  // Measure, answered with MeasuredTiers
+	CallReportTimers                  // Report, answered with ReportedTimers
 	CallReportClocks                  // Report, answered with ReportedClocks; agreed version 21
 )
 

@@ -2,9 +2,6 @@ package peerapi
 
 import "github.com/wasmill/wasmill/core/errcode"
 
-// OnBehalfVersion is the agreed version that CallOnBehalf needs.
-const OnBehalfVersion = 7
-
 // OnBehalf makes another call for a client. That call's request follows the message, without a header.
 type OnBehalf struct {
 	Principal string

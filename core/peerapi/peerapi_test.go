@@ -38,7 +38,6 @@ var requests = []struct {
 	{CallCheckKey, &CheckKey{Partition: orders, Key: "key", Epochs: [][]int16{nil, {3, 32767}}}, "0110c801ac02066f726465727304036b657902000206feff037261772062617463686573"},
 	{CallPlan, &Plan{Partition: orders, ProducerID: 1 << 40}, "0112c801ac02066f7264657273048080808080407261772062617463686573"},
 	{CallDescribe, &Describe{orders}, "0114c801ac02066f7264657273047261772062617463686573"},
-	{CallServe, &Serve{Version: 300}, "0116c801ac027261772062617463686573"},
 	{CallDerivation, &Derivation{ID: 3, Begun: true}, "0118c80103017261772062617463686573"},
 	{CallReport, &Report{ID: 3}, "012ac801037261772062617463686573"},
 	{CallMeasure, &Measure{}, "011ac8017261772062617463686573"},

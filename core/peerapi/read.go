@@ -198,14 +198,6 @@ func codeStats(c *coder, s *api.StageStats) {
 	}
 }
 
-// Serve asks to serve what a version of the metadata says, or a later one. The answer comes when that is so.
-type Serve struct{ Version uint64 }
-
-func (m *Serve) code(c *coder) { c.uint64(&m.Version) }
-
-// Names implements Request.
-func (m *Serve) Names(func(name string) bool) {}
-
 // DeleteRecords asks to delete the records before an offset. The answer is the log start offset.
 type DeleteRecords struct {
 	Partition

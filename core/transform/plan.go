@@ -38,7 +38,7 @@ type Plan struct {
 	// Held says that only ticks advance the stream time of a derivation, because other derivations write to its source.
 	Held bool
 	// Named keeps enough of each topic to repeat an attempt after the topic's deletion; see Planned.Repeats. It must be
-	// set before topics are added, and needs the agreed version metadata.TableVersion.
+	// set before topics are added.
 	Named   bool
 	Routing Routing
 	topics  []planTopic
@@ -179,25 +179,22 @@ func (p Plan) With(t Topic) Plan {
 // id is above the one before, and its partitions.
 const planVersion = 1
 
-// planVersionRekey has the same layout and sets Rekey. It needs the agreed version RekeyVersion.
+// planVersionRekey has the same layout and sets Rekey.
 const planVersionRekey = 2
 
-// planHeld is added to either version and sets Held. It needs the agreed version metadata.WatermarkVersion.
+// planHeld is added to either version and sets Held.
 const planHeld = 0x40
 
 // planNamed is added likewise and sets Named. Each topic is then followed by its max.message.bytes and its status as
 // varints, and by the hash of its name in 8 bytes.
 const planNamed = 0x20
 
-// planByKey is added likewise and sets ByKey. It needs the agreed version metadata.FlowVersion.
+// planByKey is added likewise and sets ByKey.
 const planByKey = 0x10
 
 // maxNamedBytes leaves room for a derivation's account. A larger plan, which takes thousands of topics, is stored
 // without names.
 const maxNamedBytes = 40 << 10
-
-// RekeyVersion is the agreed version that Plan.Rekey needs.
-const RekeyVersion = 7
 
 // Encode is the plan's bytes; none for one without topics, by which nothing was sent anywhere.
 func (p Plan) Encode() string {

@@ -25,10 +25,9 @@ const (
 	Fail     Do = "fail"     // Transaction: a write of it has failed
 	Check    Do = "check"    // Transaction, Serial, Participant; answered with Awaited
 	Describe Do = "describe" // ID; answered with States, of one
-	Identify Do = "identify" // Transaction; answered with ID. Needs agreed version 7
+	Identify Do = "identify" // Transaction; answered with ID
 	List     Do = "list"     // answered with all States of the partition, without their participants
 
-	// These need agreed version 7.
 	InitKafka Do = "init_kafka" // as Init, perhaps with Previous
 	Enroll    Do = "enroll"     // ID, Transaction, Participants, KeepsEpoch; answered with Serial
 	Verify    Do = "verify"     // as Enroll, but the Participants must be enrolled already
@@ -46,7 +45,7 @@ type Request struct {
 	Previous     *record.Transaction `json:"previous,omitempty"`     // the producer id and epoch of a producer that resumes
 	Participants *[]Participant      `json:"participants,omitempty"` // a pointer keeps Request comparable
 	Serial       int64               `json:"serial,omitempty"`
-	// KeepsEpoch says that the producer does not follow KIP-890. With Commit and Abort it needs agreed version 7.
+	// KeepsEpoch says that the producer does not follow KIP-890.
 	KeepsEpoch bool `json:"keeps_epoch,omitempty"`
 	Sequenced  bool `json:"sequenced,omitempty"` // the producer sent the write to this partition; it was not routed
 	// CheckSerial lets Commit and Abort with KeepsEpoch end only the transaction with Serial; see Answer.OtherSerial.

@@ -95,7 +95,7 @@ func expectKept(n *nodes, c cli) {
 // takes the cluster over and secures it.
 func TestChartAdoptsManifest(t *testing.T) {
 	kubernetesTool(t, "helm")
-	commit := releases[len(releases)-1].commit
+	commit := previousRelease
 	released, err := exec.Command("git", "show", commit+":docs/deploy/kubernetes.yaml").Output()
 	if err != nil {
 		t.Skipf("git show %s: %v; fetch the repository's history to run this test", commit, err)

@@ -42,8 +42,7 @@ func (n *nodes) upgrade(flags string) (string, error) {
 // installs the previous release, and upgrades and scales it under load.
 func TestChart(t *testing.T) {
 	kubernetesTool(t, "helm")
-	previous := releases[len(releases)-1]
-	r := isolate(t, previous)
+	r := isolate(t, previousRelease)
 	if r == nil {
 		return
 	}
@@ -51,7 +50,7 @@ func TestChart(t *testing.T) {
 	must(n.run(example(t, "secrets")))(t)
 
 	t.Log("installation")
-	n.install(previous.commit, "")
+	n.install(previousRelease, "")
 	w := n.startWorkload()
 	expectBrokers(w, true)
 
@@ -103,7 +102,7 @@ func expectBrokers(w *workload, previous bool) {
 	var got []string
 	for _, b := range must(w.client.Cluster(deadline(w.t)))(w.t).Brokers {
 		got = append(got, b.Rack)
-		if b.Draining || (b.Version == releases[len(releases)-1].commit) != previous {
+		if b.Draining || (b.Version == previousRelease) != previous {
 			w.t.Errorf("broker %s is %+v", b.ID, b)
 		}
 	}

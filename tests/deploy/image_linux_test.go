@@ -47,7 +47,7 @@ var imageArchive = sync.OnceValues(func() ([]byte, error) {
 
 // unpackImages returns a directory with config.json and a root file system per tag. Earlier releases have no image, so
 // each gets the current one with its own binary, under the tag of its commit.
-func unpackImages(t *testing.T, earlier []release) string {
+func unpackImages(t *testing.T, earlier []string) string {
 	t.Helper()
 	dir, archive := t.TempDir(), t.TempDir()
 	untar := exec.Command("tar", "-C", archive, "-x")
@@ -74,9 +74,9 @@ func unpackImages(t *testing.T, earlier []release) string {
 		check(t, failure(untar))
 	}
 	unpack(currentTag)
-	for _, r := range earlier {
-		unpack(r.commit)
-		check(t, failure(exec.Command("install", harness.Release(t, r.commit), filepath.Join(dir, r.commit, imageBinary))))
+	for _, commit := range earlier {
+		unpack(commit)
+		check(t, failure(exec.Command("install", harness.Release(t, commit), filepath.Join(dir, commit, imageBinary))))
 	}
 	return dir
 }

@@ -40,7 +40,7 @@ type containerRuntime struct {
 
 // isolate repeats the test as the image's user in private network and mount namespaces, and returns the runtime there.
 // In the original process it returns nil when that test has ended. The runtime also has images of the given releases.
-func isolate(t *testing.T, earlier ...release) *containerRuntime {
+func isolate(t *testing.T, earlier ...string) *containerRuntime {
 	t.Helper()
 	skipIfShort(t)
 	if images := os.Getenv(imagesVariable); images != "" {

@@ -13,37 +13,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/tests/harness"
 	"github.com/wasmill/wasmill/tests/launch"
 )
 
-// release is a version from which a cluster can be upgraded while it runs.
-type release struct {
-	commit  string
-	format  int              // its format version, if a later broker can hold the cluster there
-	kafka   bool             // it serves Kafka clients
-	excused func(error) bool // its faults that end a group member; the changelog lists them
-}
+// previousRelease is the commit from which a cluster can be upgraded while it runs. It has metadata.FloorVersion.
+const previousRelease = "09cd665b"
 
-var releases = []release{
-	{commit: "46a387c", excused: func(err error) bool { return client.IsCode(err, client.CodeUnknown) }},
-	{commit: "31df039f", format: 9, kafka: true},
-	{commit: "2380e8f8", format: 13, kafka: true},
-	{commit: "09cd665b", format: 20, kafka: true},
-}
-
-// TestRollingUpgrade follows the procedure in docs/deployment.md under load. A Kafka producer starts as soon as all
-// brokers serve it.
+// TestRollingUpgrade follows the procedure in docs/deployment.md under load.
 func TestRollingUpgrade(t *testing.T) {
 	skipIfShort(t)
-	for _, from := range releases {
-		t.Run(from.commit, func(t *testing.T) { rollingUpgrade(t, from) })
-	}
-}
-
-func rollingUpgrade(t *testing.T, from release) {
-	old := cli{binary: harness.Release(t, from.commit)}
+	old := cli{binary: harness.Release(t, previousRelease)}
 	archive := filepath.Dir(must(harness.Binary())(t)) // built before the load starts
 	network := launch.LoopbackNetwork()
 	var addresses, kafka []string
@@ -54,19 +35,13 @@ func rollingUpgrade(t *testing.T, from release) {
 	}
 	var hosts []*host
 	for i, address := range addresses {
-		args := []string{"--join", strings.Join(addresses, ",")}
-		if from.kafka {
-			args = append(args, "--kafka", kafka[i]) // the producer needs addresses that survive a restart
-		}
+		args := []string{"--join", strings.Join(addresses, ","), "--kafka", kafka[i]} // the producer needs addresses that survive a restart
 		hosts = append(hosts, newHost(t, old.binary, address, args))
 	}
 	old.awaitHealthy(t)
 	w := startWorkload(t, old)
-	w.update(func() { w.excused = from.excused })
-	if from.kafka {
-		w.produceWithKafka(kafka)
-		w.awaitProgress()
-	}
+	w.produceWithKafka(kafka)
+	w.awaitProgress()
 
 	var upgraded []string
 	for _, h := range hosts {
@@ -74,17 +49,16 @@ func rollingUpgrade(t *testing.T, from release) {
 		w.awaitProgress()
 		upgraded = append(upgraded, h.broker.Kafka)
 	}
-	w.update(func() { w.excused = nil })
-	for _, b := range must(w.client.Cluster(deadline(t)))(t).Brokers {
-		if b.Version == from.commit {
+	cluster := must(hosts[2].broker.Client(t).Cluster(deadline(t)))(t) // the last broker raises the format version
+	if cluster.FormatVersion != metadata.KnownVersion {
+		t.Errorf("the format version is %d", cluster.FormatVersion)
+	}
+	for _, b := range cluster.Brokers {
+		if b.Version == previousRelease {
 			t.Errorf("broker %s was not upgraded", b.ID)
 		}
 	}
 
-	if !from.kafka {
-		w.produceWithKafka(upgraded)
-		w.awaitProgress()
-	}
 	w.finish()
 	check(t, compare(consumeWithKafka(t, upgraded, "billed", len(w.written)), w.written))
 }

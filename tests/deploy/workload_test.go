@@ -42,8 +42,6 @@ type workload struct {
 	progress map[string]int  // completed operations, by worker
 	written  map[string]bool // ids of the acknowledged orders
 	received map[string]bool // ids of the orders that the group has handled
-	// excused reports whether a group member may fail with an error and be restarted.
-	excused func(error) bool
 }
 
 func order(id string) string { return fmt.Sprintf(`{"id":%q,"password":%q}`, id, secret) }
@@ -185,9 +183,7 @@ func (w *workload) read(group string, run func(g *client.GroupConsumer, handled 
 				err = run(g, func() { w.update(func() { w.progress[group]++ }) })
 				err = errors.Join(err, g.Close(w.reading))
 			}
-			excused := w.reading.Err() != nil
-			w.update(func() { excused = excused || w.excused != nil && w.excused(err) })
-			if !excused {
+			if w.reading.Err() == nil {
 				w.t.Errorf("group %s: %v", group, err)
 				return
 			}

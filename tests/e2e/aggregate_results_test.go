@@ -3,7 +3,6 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
 
@@ -120,7 +119,7 @@ func TestPolicyPassesOnlyTheRefusedResult(t *testing.T) {
 
 func TestAccountOfAggregate(t *testing.T) {
 	t.Parallel()
-	k := newCounter(t, harness.Options{Args: []string{"--hold-format-version", "15"}})
+	k := newCounter(t, harness.Options{})
 	const top = `{"size":"10ms","grace":"0s","top_records":1,"rank_by":"value.p"`
 	expect := func(records int64, outcomes string, late int64) {
 		t.Helper()
@@ -128,18 +127,15 @@ func TestAccountOfAggregate(t *testing.T) {
 	}
 	k.putTimeless(stageOf("aggregate", top+`,"late":"drop"}`))
 	k.at(`1 a {"p":5}`, `2 a {"p":4}`, `10 a {"p":1}`, `3 a {"p":9}`)
-	expect(4, "filtered=1 absorbed=3", 0) // an older broker could not read the counter
-	if a := call(t, k.b, "POST", "/v1/cluster/finalize", nil); a.Status != http.StatusOK {
-		t.Fatalf("%s", a.Body)
-	}
+	expect(4, "filtered=1 absorbed=3", 1)
 	k.at(`4 a {"p":9}`, `5 b {"p":9}`, `11 a {"p":0}`)
-	expect(7, "filtered=3 absorbed=4", 2)
+	expect(7, "filtered=3 absorbed=4", 3)
 	discarding := stageOf("aggregate", top+`}`)
 	discarding.OnError = client.OnErrorDrop
 	k.putTimeless(discarding)
 	k.at(`6 a {"p":9}`, `12 a {}`)
-	expect(9, "filtered=3 absorbed=4 rejected=2 discarded=2", 3)
+	expect(9, "filtered=3 absorbed=4 rejected=2 discarded=2", 4)
 	k.crash()
-	expect(9, "filtered=3 absorbed=4 rejected=2 discarded=2", 3)
-	wantText(t, cliOutput(t, k.b, "derive", "get", "count"), "Aggregate: 3 late")
+	expect(9, "filtered=3 absorbed=4 rejected=2 discarded=2", 4)
+	wantText(t, cliOutput(t, k.b, "derive", "get", "count"), "Aggregate: 4 late")
 }

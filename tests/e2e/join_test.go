@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
@@ -235,9 +234,6 @@ func TestInputsAreChecked(t *testing.T) {
 	cliOutput(t, j.b, "topic", "create", "table", "--cleanup", "compact")
 	const join = ` -s join,config={"within":"1s"}`
 	cliFailure(t, j.b, strings.Fields("derive create x --input a --input b -o b -s pass")...)
-	if version := must(j.c.Cluster(deadline(t)))(t).FormatVersion; version >= metadata.InputsVersion {
-		t.Errorf("a refused derivation has raised the format version to %d", version)
-	}
 	cliOutput(t, j.b, strings.Fields("derive create match --input a --input b -o out"+join)...)
 	for command, want := range map[string]string{
 		"x --input a -o out -s pass":                                              "2 to 16 inputs",

@@ -25,31 +25,6 @@ func (e *linkEnd) wantDump(name string, want ...string) {
 	}
 }
 
-func TestHeldLinkRefusesAPromotionThatDeletesUnreadRecords(t *testing.T) {
-	t.Parallel()
-	source := startOtherSource(t, map[string]string{"retention.bytes": "1"})
-	source.write("{}", "{}")
-	commitOffset(t, source.k, "slow", "orders", 1)
-	target := source.link("--hold-format-version", "18")
-	target.awaitValues("orders", "{}", "{}")
-	target.refuses("raise the retention at the source", "link", "promote", "old")
-	target.refuses("format version 19", "pipeline", "set", "orders", "-s", `redact,config={"mask":["mail"]}`)
-	target.refuses("format version 19", "link", "create", "back", "--from", source.ListenAddrs()[0], "--topics", "other", "--failback")
-	commitOffset(t, source.k, "slow", "orders", 2)
-	must(target.c.PutQueue(deadline(t), "work", api.QueueSpec{Topic: "orders"}))(t)
-	target.refuses("beyond its retention", "link", "promote", "old")
-	must(0, target.c.DeleteQueue(deadline(t), "work"))(t)
-	target.run("sink", "create", "out", "--topic", "orders", "--url", target.URL, "--paused")
-	target.refuses("beyond its retention", "link", "promote", "old")
-	must(0, target.c.Sinks().Delete(deadline(t), "out"))(t)
-	topic(t, target.c, "derived", 1)
-	target.run("derive", "create", "copy", "--topic", "orders", "--output", "derived", "-s", `redact,config={"mask":["mail"]}`)
-	target.until(func() error {
-		_, err := target.c.Links().Promote(deadline(t), "old", api.LinkPromotion{})
-		return err
-	})
-}
-
 func TestLinkReportsAndSavesStrandedRecords(t *testing.T) {
 	t.Parallel()
 	source, target := startLinkEnd(t, harness.Options{}), startLinkEnd(t, harness.Options{})

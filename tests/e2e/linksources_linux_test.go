@@ -97,6 +97,16 @@ func TestPromotionKeepsALeasedRecord(t *testing.T) {
 	target.awaitLogStart("orders", 1)
 }
 
+func TestPromotionKeepsTheBacklogOfASink(t *testing.T) {
+	t.Parallel()
+	source := startOtherSource(t, map[string]string{"retention.bytes": "1"})
+	source.write("{}", "{}")
+	target := source.link()
+	target.awaitValues("orders", "{}", "{}")
+	target.run("sink", "create", "out", "--topic", "orders", "--url", target.URL, "--paused")
+	wantText(t, target.run("link", "promote", "old"), "retention is suspended")
+}
+
 func TestLinkAdaptsToAQuota(t *testing.T) {
 	t.Parallel()
 	source := startOtherSource(t, nil)

@@ -103,14 +103,6 @@ func TestMSKWithKeys(t *testing.T) {
 	e.awaitValues("out", "signed")
 }
 
-func TestMSKNeedsTheNewFormat(t *testing.T) {
-	t.Parallel()
-	e := startLinkEnd(t, harness.Options{Env: []string{"AWS_REGION=" + mskRegion}, Args: []string{"--hold-format-version", "18"}})
-	for _, command := range mskCommands(e, mskKeyFlags(e)) {
-		e.refuses("AWS_MSK_IAM needs format version 19", append(command, "msk", "--msk-secret-key-secret", "key")...)
-	}
-}
-
 func TestMSKWithTheBrokersIdentity(t *testing.T) {
 	t.Parallel()
 	e := startLinkEnd(t, harness.Options{Args: []string{"--allow-aws-identity", "sink:msk,link:msk"}, Env: []string{

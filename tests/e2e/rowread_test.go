@@ -77,13 +77,6 @@ func TestRowIsReadByKey(t *testing.T) {
 	}
 }
 
-func TestRowIsRefusedBeforeTheFormatOfTables(t *testing.T) {
-	t.Parallel()
-	b := harness.Start(t, harness.Options{Args: []string{"--hold-format-version", "9"}})
-	compactedUsers(t, b.Client(t), 1)
-	refusal{code: errcode.UnsupportedVersion}.expect(t, call(t, b, http.MethodGet, "/v1/tables/users/row?key=a", nil))
-}
-
 func TestRowIsCommitted(t *testing.T) {
 	t.Parallel()
 	b := harness.Start(t, harness.Options{})

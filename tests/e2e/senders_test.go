@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
-	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
 )
 
@@ -60,16 +59,4 @@ func TestSourcePresetsRespondAndDeduplicate(t *testing.T) {
 		t.Errorf("a paused source responded with %d %s", a.Status, a.Body)
 	}
 	wantStored(t, c, "events", "{}", "{}", `{"event_id":"1"}`, "Body=hi")
-}
-
-func TestSourceSchemesNeedTheirFormatVersion(t *testing.T) {
-	t.Parallel()
-	b := harness.Start(t, harness.Options{Args: []string{"--hold-format-version", "18"}})
-	c := b.Client(t)
-	topic(t, c, "events", 1)
-	putSource(t, c, "in", api.SourceSpec{})
-	must(client.NewSecurity(c).PutSecret(deadline(t), "unpadded", strings.TrimRight(hookSecret, "=")))(t)
-	for _, flags := range []string{"--secret unpadded", "--secret hook --scheme slack", "--secret hook --scheme hmac --hmac-header X-Mac"} {
-		wantText(t, cliFailure(t, b, strings.Fields("source create in --topic events "+flags)...), "needs format version 19")
-	}
 }

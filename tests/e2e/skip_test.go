@@ -2,13 +2,11 @@ package e2e
 
 import (
 	"encoding/json"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
@@ -152,20 +150,14 @@ func TestSkipOfARecordThatTheRepartitioningRefuses(t *testing.T) {
 	}
 }
 
-func TestSkipIsRefusedBelowItsFormatVersionAndForTimers(t *testing.T) {
+func TestSkipIsRefusedForTimers(t *testing.T) {
 	t.Parallel()
-	k := newCounter(t, harness.Options{Args: []string{"--hold-format-version", "14"}})
+	k := newCounter(t, harness.Options{})
 	pushPlugins(t, k.c, "validate")
 	k.amounts(0, "1", `"2"`)
 	k.amounts(100, "3")
 	k.put(pausing(sumStage), pausing(client.Stage{Module: "validate", Config: json.RawMessage(`{"schema":false}`)}))
 	k.pausedAt(0, 1)
-	if err := k.skip(0, 1, ""); !client.IsCode(err, errcode.UnsupportedVersion) {
-		t.Errorf("before the upgrade is finalized: %v", err)
-	}
-	if a := call(t, k.b, "POST", "/v1/cluster/finalize", nil); a.Status != http.StatusOK {
-		t.Fatalf("%s", a.Body)
-	}
 	k.mustSkip(0, 1, "")
 	replicatest.Await(t, "the pause at the window's result", func() bool {
 		return strings.Contains(must(k.c.Derivation(deadline(t), "count"))(t).PauseReason, "a timer or its output")

@@ -78,7 +78,7 @@ func TestIceberg(t *testing.T) {
 		"BearerToken": testBearerToken, "OAuth": testOAuth, "VendedCredentials": testVendedCredentials,
 		"BrokerCredentials": testBrokerCredentials, "ForbiddenStore": testForbiddenStore, "FileLocation": testFileLocation,
 		"SharedMemory": testSharedMemory, "Switch": testSwitch, "PlainJSON": testPlainJSON,
-		"ExistingColumns": testExistingColumns, "HeldFormat": testHeldFormat, "RegistrationInCycle": testRegistrationInCycle,
+		"ExistingColumns": testExistingColumns, "RegistrationInCycle": testRegistrationInCycle,
 		"SigV4": testSigV4, "BrokerIdentity": testBrokerIdentity, "NoVending": testNoVending,
 		"RenamedColumns": testRenamedColumns, "RandomNumbers": testRandomNumbers, "WrappedUnions": testWrappedUnions,
 		"OtherViews": testOtherViews, "ReplayedTypedLetters": testReplayedTypedLetters, "ReplayedPlainLetters": testReplayedPlainLetters,

@@ -115,31 +115,3 @@ func testReservedNames(f *fixture) {
 	f.awaitEnd(1)
 	f.expect(`{"wasmill_offset": 0, ` + strings.Join(cells, ",") + `}`)
 }
-
-// While a downgrade is possible, the table gets the columns of the previous release.
-func testHeldFormat(f *fixture) {
-	const schema = `{"type": "record", "name": "R", "fields": [{"name": "clock", "type": {"type": "int", "logicalType": "time-millis"}},
-		{"name": "at", "type": {"type": "long", "connect.name": "io.debezium.time.Timestamp"}}]}`
-	f.start(harness.Options{Args: []string{"--hold-format-version", "17"}})
-	millis := f.register("AVRO", schema)
-	f.spec.Iceberg.Subject = subject
-	f.put()
-	var rows []string
-	deliver := func(value string, notes bool) {
-		f.write(value)
-		rows = append(rows, fmt.Sprintf(`{"wasmill_offset": %d, "clock": "00:00:01", "at": 5}`, len(rows)))
-		f.awaitEnd(int64(len(rows)))
-		if _, table := send(f.t, http.MethodGet, f.tableURL(), nil); strings.Contains(string(table), "wasmill:{") != notes {
-			f.t.Errorf("after %d rows, the table is %s", len(rows), table)
-		}
-	}
-	deliver(millis+avro(1000, 5), false)
-	f.spec.Iceberg.KeepSnapshots = 1
-	if _, err := f.sinks().Put(deadline(f.t), sink, f.spec); err == nil || !strings.Contains(err.Error(), "format version 19") {
-		f.t.Errorf("a new setting: %v", err)
-	}
-	wasmill(f.t, "cluster", "finalize", "--server", f.broker.URL)
-	deliver(millis+avro(1000, 5), true)
-	deliver(f.register("AVRO", strings.Replace(schema, "time.Timestamp", "time.MicroTimestamp", 1))+avro(1000, 5000), true)
-	f.expect(rows...).expectColumns(f.t, "clock time", "at long")
-}

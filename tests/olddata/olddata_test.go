@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	client "github.com/wasmill/wasmill/sdk/client/go"
@@ -125,6 +126,11 @@ func openOld(t *testing.T, name string) {
 	started := time.Now()
 	b := harness.Start(t, harness.Options{Data: data, Args: flags, Env: Env(want.Version)})
 	c := b.Client(t)
+	cluster, err := c.Cluster(deadline(t))
+	succeed(t, err)
+	if cluster.FormatVersion != metadata.KnownVersion {
+		t.Fatalf("the broker serves at format version %d", cluster.FormatVersion)
+	}
 	_, err = client.Operations{Client: c}.TakeOver(deadline(t), client.ReplaceOptions{Force: true}) // an unpacked directory is a copy
 	succeed(t, err)
 	if err := want.AwaitTransactions(deadline(t), c); err != nil {

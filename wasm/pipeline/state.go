@@ -35,8 +35,6 @@ type State struct {
 	Begin, End int64
 	// Held says that records do not advance stream time; only ticks do.
 	Held bool
-	// NoCounters says that StageSpec.Counters are not stored, because some brokers could not read them.
-	NoCounters bool
 	// NoOffers says that Input.Leave must be asked only once about a record; see offerer.
 	NoOffers bool
 	// Tick, unless nil, makes the run advance stream time. Its input is then one placeholder, which no stage sees. The
@@ -121,9 +119,7 @@ func (r *run) statefulCalls() error {
 	r.detail()
 	all, base, st := r.from, r.call.BaseTimestamp, r.state.Table.Stage(r.current.stateName)
 	r.call.State = st
-	if !r.state.NoCounters {
-		st.Counters.Track(r.current.counters)
-	}
+	st.Counters.Track(r.current.counters)
 	st.NoteDelay(r.current.timing.Delay)
 	defer r.current.pool.Reserve(&r.use)()
 	defer func() { r.from, r.call.State, r.call.Timer, r.call.BaseTimestamp, r.nth = all, nil, false, base, 0 }()

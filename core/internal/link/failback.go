@@ -91,7 +91,7 @@ func (l *Link) successor(ctx context.Context, t *metadata.Topic) (*Successor, er
 	switch s.Forks = forks; {
 	case s.Source != l.identityOf(t):
 		return nil, invalid("topic %s cannot fail back, because the source's topic is not its promoted copy; promote the copy first, "+
-			"which needs Wasmill with format version %d, or delete or exclude the local topic", t.Name, metadata.ServicesVersion)
+			"which needs Wasmill 0.5.0 or later, or delete or exclude the local topic", t.Name)
 	case t.Promotion.Supersedes(result.original.identity, s.Generation):
 		return nil, invalid("topic %s was promoted here after it was promoted at the source; fail back in the other direction", t.Name)
 	case t.Partitions > s.Partitions:

@@ -142,11 +142,10 @@ func (f *fetcher) store(ctx context.Context, cur *cursor, p *fetched, at time.Ti
 	if err := refused("serve the partition", p.ErrorCode); err != nil {
 		return err // open finds the reason of OFFSET_OUT_OF_RANGE
 	}
-	unstoredFed, err := f.followOriginal(ctx, cur.TopicID, p)
-	if err != nil {
+	if err := f.followOriginal(ctx, cur.TopicID, p); err != nil {
 		return err
 	}
-	cur.note.UnstoredFed = unstoredFed
+	cur.note.UnstoredFed = false
 	c := newConverter(f.Unpack, p, cur.end, cur.note)
 	defer c.release()
 	if c.rested = cur.rested; cur.phase == probing {

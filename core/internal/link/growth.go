@@ -60,15 +60,10 @@ func (s *survey) grow(ctx context.Context, t *metadata.Topic) error {
 			c.Partitions, c.Ends = growth[next].Partitions, growth[next].Ends
 		case next >= 0: // the source has no boundary for this addition
 			c.Partitions = int32(len(growth[next].Ends))
-		case len(ends) >= int(count) && s.Local.Image().AgreedVersion() >= metadata.FlowVersion: // it has grown at or before them
+		case len(ends) >= int(count): // it has grown at or before them
 			c.Ends = ends[:have]
 		}
-		err := s.Local.AlterTopic(ctx, c)
-		if errcode.Is(err, errcode.UnsupportedVersion) && c.Ends != nil {
-			c.Ends = nil
-			err = s.Local.AlterTopic(ctx, c)
-		}
-		if err != nil {
+		if err := s.Local.AlterTopic(ctx, c); err != nil {
 			return err
 		}
 		have = c.Partitions

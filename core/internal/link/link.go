@@ -29,8 +29,6 @@ type Local interface {
 	Refresh(ctx context.Context) error
 	// Surveys reports whether this broker follows the source's topics and groups. Briefly, several may.
 	Surveys() bool
-	// Held reports whether a hold or an older broker keeps the format version below metadata.FlowVersion.
-	Held() bool
 	// UUID returns the id that a topic has in Kafka's protocol.
 	UUID(metadata.TopicID) [16]byte
 	// Led returns the link's partitions that this broker leads.

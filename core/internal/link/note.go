@@ -34,7 +34,7 @@ type note struct {
 	Stale bool `json:"stale,omitempty"`
 	// SkippedAt is when the last range was skipped.
 	SkippedAt time.Time `json:"skipped_at,omitzero"`
-	// UnstoredFed means that the topic lacked Topic.Fed, because the format version was held.
+	// UnstoredFed means that the topic lacked Topic.Fed, because release 0.5.0 was held below format version 15.
 	UnstoredFed bool `json:"unstored_fed,omitempty"`
 	// Failback identifies the failback after which the entry was copied, by its PromotedAt in ms since 1970.
 	Failback int64 `json:"failback,omitempty"`

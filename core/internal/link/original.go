@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
@@ -20,44 +19,32 @@ import (
 // askForOriginals makes a Wasmill source add a linkquery.Original to each partition of the response.
 func askForOriginals(q *kmsg.FetchRequest) { q.UnknownTags.Set(linkquery.Tag, []byte{}) }
 
-// followOriginal updates a topic if a response shows that its original has changed. If the format version is held, copying
-// continues without Topic.Fed, and unstoredFed is set. It stops at renamed fields, which a redaction would miss.
-func (l *Link) followOriginal(ctx context.Context, id metadata.TopicID, p *fetched) (unstoredFed bool, _ error) {
+// followOriginal updates a topic if a response shows that its original has changed.
+func (l *Link) followOriginal(ctx context.Context, id metadata.TopicID, p *fetched) error {
 	original, described := linkquery.DecodeOriginal(linkquery.Tagged(&p.UnknownTags))
 	if !described {
-		return false, nil
+		return nil
 	}
 	if err := l.checkGrowth(id, original.Partitions); err != nil {
-		return false, err
+		return err
 	}
 	lacksFlags := func(t *metadata.Topic) bool { return original.Fed && !t.Fed || original.Merged && !t.Merged }
-	switch t := l.Local.Image().TopicByID(id); {
-	case t == nil, aliasDigest(t) == original.AliasDigest && !lacksFlags(t):
-		return false, nil
-	case original.AliasDigest == 0 && l.Local.Held():
-		return original.Fed, nil
+	if t := l.Local.Image().TopicByID(id); t == nil || aliasDigest(t) == original.AliasDigest && !lacksFlags(t) {
+		return nil
 	}
 	l.updating.Lock()
 	defer l.updating.Unlock()
 	t := l.Local.Image().TopicByID(id)
 	if t == nil {
-		return false, nil
+		return nil
 	}
 	aliases, err := l.changedAliases(ctx, t, original.AliasDigest)
 	if err != nil || aliases == nil && !lacksFlags(t) {
-		return false, err
+		return err
 	}
-	err = l.Local.AlterTopic(ctx, metadata.AlterTopic{
+	return l.Local.AlterTopic(ctx, metadata.AlterTopic{
 		Name: t.Name, Linked: t.ID, Extended: true, Aliases: aliases, Fed: original.Fed, Merged: original.Merged,
 	})
-	switch {
-	case !errcode.Is(err, errcode.UnsupportedVersion):
-		return false, err
-	case aliases == nil:
-		return original.Fed, nil
-	}
-	return false, errcode.New(errcode.UnsupportedVersion, "the source has renamed fields or changed their time units, which stages follow "+
-		"only from format version %d; the copy continues when you have upgraded all brokers and finalized the upgrade", metadata.FlowVersion)
 }
 
 // UnstoredFed reports whether a link has copied records into a replica while it could not set Topic.Fed.

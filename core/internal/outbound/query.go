@@ -59,14 +59,3 @@ func CheckQuery(query string) error {
 	}
 	return nil
 }
-
-// HasDataKey reports whether a URL has a parameter such as partition_key, which brokers before format version 19 refuse.
-func HasDataKey(text string) bool {
-	_, query, _ := strings.Cut(text, "?")
-	for name := range parameters(query) {
-		if dataKeyName.MatchString(name) {
-			return true
-		}
-	}
-	return false
-}

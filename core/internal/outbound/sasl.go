@@ -29,14 +29,6 @@ var (
 	extensionValue = regexp.MustCompile(`^[ -~]+$`)
 )
 
-// NewerKafkaSetting names a setting that brokers before format version 19 do not know, or returns "".
-func NewerKafkaSetting(c api.KafkaConnection) string {
-	if c.SASL == nil || c.SASL.OAuth == nil && c.SASL.AWS == nil {
-		return ""
-	}
-	return "the SASL mechanism " + c.SASL.Mechanism
-}
-
 // checkSASL requires the credentials of the mechanism, and no others. s may be nil.
 func checkSASL(s *api.KafkaSASL) error {
 	if s == nil {

@@ -232,20 +232,6 @@ func plainUnitChange(p *Path, history []FieldUnits, remedy string) *unitChange {
 		p.Text, strings.Join(first, " or "), strings.Join(other, " or "), remedy)}}
 }
 
-// HasTimes reports whether a field has a time unit.
-func (s *Schema) HasTimes() bool { return s.fieldPaths().times != nil }
-
-// ChangedUnit returns the path of a field whose time unit differs from that in an earlier version, or "".
-func (s *Schema) ChangedUnit(earlier *Schema) string {
-	for _, keys := range distinct(s.fieldPaths().times) {
-		history, err := unitHistory([]Version{{Schema: earlier}, {Schema: s}}, []Path{comparedPath(keys)})
-		if history != nil || err != nil {
-			return pathText(keys)
-		}
-	}
-	return ""
-}
-
 func comparedPath(keys []string) Path {
 	return Path{Text: pathText(keys), Readings: [][]string{keys}, Compares: true}
 }

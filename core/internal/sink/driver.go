@@ -62,9 +62,6 @@ type Env struct {
 	Schemas *serde.Cache
 	// AWSIdentity returns the broker's own credentials, if the operator has granted them to this sink.
 	AWSIdentity func() (awsauth.Provider, error)
-	// AgreeColumnNotes reports whether all brokers understand the column notes and types of format version 18. It raises
-	// the cluster's version if possible.
-	AgreeColumnNotes func(context.Context) (bool, error)
 
 	ClusterID      string
 	Copy           uint64 // see metadata.Lineage.Copy

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/internal/schema"
 )
 
@@ -17,11 +16,6 @@ const maxArrayDepth = 32
 // isDotted reports whether a path is valid as names between dots, the only syntax of earlier releases.
 func isDotted(path string) bool {
 	return !strings.HasPrefix(path, "$") && !slices.Contains(strings.Split(path, "."), "")
-}
-
-// NeedsPathSyntax reports whether a definition has a path that earlier releases refuse.
-func NeedsPathSyntax(spec api.SourceSpec) bool {
-	return spec.KeyField != "" && !isDotted(spec.KeyField) || spec.IDField != "" && !isDotted(spec.IDField)
 }
 
 func checkPath(setting, path string) error {

@@ -133,7 +133,7 @@ func standardKey(secret string) ([]byte, error) {
 	return key, nil
 }
 
-// isPaddedSecret reports whether a Standard Webhooks secret has the only form that brokers before format version 19 accept.
+// isPaddedSecret reports whether a Standard Webhooks secret is in standard base64 with padding.
 func isPaddedSecret(secret string) bool {
 	_, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(secret, standardPrefix))
 	return err == nil

@@ -100,18 +100,6 @@ func checkPublicURL(spec api.SourceSpec) error {
 	return nil
 }
 
-// NewerSetting names what brokers before format version 19 cannot use in a source, or returns "".
-func NewerSetting(spec api.SourceSpec, secrets map[string]string) string {
-	unpadded := func(name string) bool { return !isPaddedSecret(secrets[name]) }
-	switch {
-	case hasNewerScheme(spec):
-		return "the scheme " + string(spec.Scheme)
-	case spec.Scheme == api.SchemeStandard && slices.ContainsFunc(spec.Secrets, unpadded):
-		return "a secret in unpadded or URL-safe base64"
-	}
-	return ""
-}
-
 func hasNewerScheme(spec api.SourceSpec) bool {
 	return !slices.Contains([]api.SourceScheme{api.SchemeStandard, api.SchemeGitHub, api.SchemeStripe, api.SchemeToken}, spec.Scheme)
 }

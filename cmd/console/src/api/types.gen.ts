@@ -320,7 +320,7 @@ export interface Account {
   partial?: boolean;
   /** Present if a stage is the plugin join. The counts begin anew with the state of that stage. */
   join?: JoinCounts;
-  /** The records that the plugin aggregate found late. Not a further outcome. It needs format version 16, and begins anew with the state of that stage. */
+  /** The records that the plugin aggregate found late. Not a further outcome. It begins anew with the state of that stage. */
   late?: Int;
   /** Present if a stage has read a table. The counts begin anew with each version. */
   lookups?: LookupCounts;
@@ -762,7 +762,7 @@ export interface Deployment {
   id: Int;
   /** Whether it has the lease. */
   active: boolean;
-  /** False until all brokers are upgraded and the upgrade is finalized. */
+  /** True since release 0.5.0, once that upgrade is finalized. */
   supported: boolean;
   /** How long a deployment stays active without a renewal. */
   lease_ms: Int;
@@ -910,7 +910,7 @@ export interface DerivationProgress {
 export interface DerivationSpec {
   /** The source topic. With inputs, it is absent or the first of them. */
   topic?: string;
-  /** 2 to 16 source topics, in place of topic. They cannot be changed, and need format version 16. */
+  /** 2 to 16 source topics, in place of topic. They cannot be changed. */
   inputs?: DerivationInput[];
   /** The output topic for records that no action routes elsewhere. */
   output?: string;
@@ -1978,7 +1978,7 @@ export interface RecordPosition {
   offset: Int;
 }
 
-/** RecordSkip resumes a derivation, and applies on_error=drop or on_error=dead_letter to its paused_record in place of on_error=pause. Any other record is refused. If no stage fails on the record any more, it is derived as usual. It excludes the other fields of the change, and needs format version 15. */
+/** RecordSkip resumes a derivation, and applies on_error=drop or on_error=dead_letter to its paused_record in place of on_error=pause. Any other record is refused. If no stage fails on the record any more, it is derived as usual. It excludes the other fields of the change. */
 export interface RecordSkip {
   /** As in paused_record. */
   topic?: string;

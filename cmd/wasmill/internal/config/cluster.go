@@ -51,9 +51,9 @@ func (c Config) validateCluster(fault func(name, format string, args ...any)) {
 	if c.ClusterSize < 0 {
 		fault("cluster-size", "%d must not be negative", c.ClusterSize)
 	}
-	if v := c.HoldFormatVersion; v != 0 && (v < metadata.StateVersion || v > metadata.KnownVersion) {
-		fault("hold-format-version", "%d is not between %d and %d; use the format version of the release that you may return to",
-			v, metadata.StateVersion, metadata.KnownVersion)
+	if v := c.HoldFormatVersion; v != 0 && (v < metadata.FloorVersion || v > metadata.KnownVersion) {
+		fault("hold-format-version", "%d is not between %d and %d; a downgrade reaches only the previous release, so use %[2]d or remove the setting",
+			v, metadata.FloorVersion, metadata.KnownVersion)
 	}
 	if c.ReplaceAfter != 0 && c.ReplaceAfter < time.Second {
 		fault("replace-after", "%v is less than 1s; use 0s for never", c.ReplaceAfter)

@@ -200,9 +200,6 @@ func TestLogModeReportsWhatItWouldDeny(t *testing.T) {
 
 	off := open(t, t.TempDir(), broker.AuthOptions{})
 	off.want(errcode.AuthenticationDisabled, second(off.Security().AddACLs(t.Context(), acls("me", "all security *"))))
-	if version := off.Parts.Meta.Image().AgreedVersion(); version >= 7 {
-		t.Errorf("a broker without authentication agreed on version %d", version)
-	}
 }
 
 func TestAuditLinesNameTheCallerAndCannotBeForged(t *testing.T) {

@@ -42,7 +42,7 @@ const producerID auth.Type = "producer_id"
 func (p *Producers) Allocator(owner string) *controller.ProducerIDs {
 	ids := controller.NewProducerIDs(func(ctx context.Context, c metadata.Command) (metadata.Result, error) {
 		block := c.(metadata.AllocateProducerIDs) // ProducerIDs proposes nothing else
-		if !p.Off() && p.Image().AgreedVersion() >= metadata.SecurityVersion {
+		if !p.Off() {
 			block.Owner = owner
 		}
 		return p.Propose(ctx, block)

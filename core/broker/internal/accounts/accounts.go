@@ -4,8 +4,6 @@ package accounts
 import (
 	"cmp"
 	"context"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -118,26 +116,7 @@ func (s *Service) AddACLs(ctx context.Context, acls []api.ACL) ([]api.ACL, error
 	if err := checkSources(s.Changes.Meta.Image(), expanded); err != nil {
 		return nil, err
 	}
-	unsupported := func(acl api.ACL) bool { return s.unsupported(acl.ResourceType) }
-	if !slices.ContainsFunc(acls, unsupported) { // otherwise the command is refused with the reason
-		expanded = slices.DeleteFunc(expanded, unsupported)
-	}
 	return expanded, s.Apply(ctx, metadata.AddACLs{ACLs: shape.StoredACLs(expanded)})
-}
-
-// Roles describes what each role grants now.
-func (s *Service) Roles() []api.Role {
-	roles := auth.Roles()
-	for _, r := range roles {
-		maps.DeleteFunc(r.Operations, func(resourceType string, _ []string) bool { return s.unsupported(resourceType) })
-	}
-	return roles
-}
-
-// unsupported reports whether some broker predates a resource type. During a rolling upgrade, roles omit that type, so
-// that they can still be granted.
-func (s *Service) unsupported(resourceType string) bool {
-	return metadata.ACL{ResourceType: resourceType}.NamesConnectors() && !s.Changes.Meta.Format().Permits(metadata.ConnectorVersion)
 }
 
 // checkSources refuses an ACL that takes an existing view for a topic, or the reverse, and so would have no effect.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
-	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/placement"
 )
@@ -56,7 +55,7 @@ func (p Plan) in(image *metadata.Image) [][]string {
 	return p.Replicas
 }
 
-// carryOut tries the command on a copy of the metadata first, so that a refused one raises no agreed version.
+// carryOut tries the command on a copy of the metadata first, which is all that Plan.ValidateOnly does.
 func (svc *Topics) carryOut(
 	ctx context.Context, name string, p Plan, command func(*metadata.Image, []string) (metadata.Command, [][]string),
 ) (*metadata.Topic, error) {
@@ -77,10 +76,6 @@ func (svc *Topics) carryOut(
 	_, result, err := metadata.Apply(image, metadata.Entry{At: time.Now(), Command: c})
 	if err != nil {
 		return nil, err
-	}
-	if !svc.Meta.Format().Permits(metadata.Needs(c)) {
-		return nil, errcode.New(errcode.InvalidConfig, "topic %s: some brokers do not support these settings; upgrade them, and finalize the upgrade",
-			name)
 	}
 	if p.ValidateOnly {
 		return result.Topic, nil

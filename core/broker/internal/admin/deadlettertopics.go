@@ -14,8 +14,7 @@ import (
 // fillDefaults completes the on_error and the dead-letter topic of stages, in place. name is that of the derivation or view, or
 // of the write pipeline's topic.
 func (svc *Transforms) fillDefaults(place abi.Place, name string, stages []metadata.Stage) {
-	mayPause := svc.Meta.Format().Permits(metadata.DefaultsVersion) ||
-		place == abi.PlaceDerivation && svc.Meta.Format().Permits(metadata.WatermarkVersion)
+	mayPause := place == abi.PlaceDerivation || svc.Meta.Image().Upgraded()
 	for i := range stages {
 		s := &stages[i]
 		if s.OnError == "" && s.DeadLetterTopic == "" && !mayPause { // until an upgrade is finalized

@@ -99,21 +99,14 @@ func (svc *Derivations) DerivationCommand(
 	if err := svc.Transforms.checkStages(ctx, trial); err != nil {
 		return command, err
 	}
-	svc.Changes.SkipLostVersions(ctx)
 	if err := svc.fillTimeDefaults(ctx, &command); err != nil {
 		return command, err
 	}
 	if command.NewTopics, err = svc.Topics.missingDeadLetterTopics(svc.Transforms.Loader.Image(), command.Topic, stages); err != nil {
 		return command, err
 	}
-	// TableVersion is for transform.Plan.Named.
-	if svc.Changes.AgreeIfKnown(ctx, metadata.TableVersion) || svc.Changes.AgreeIfKnown(ctx, metadata.WatermarkVersion) {
-		command.DefaultIdleTimeoutMS = cmp.Or(command.DefaultIdleTimeoutMS, metadata.FormerIdleTimeoutMS)
-		if command.Stateful, err = svc.statefulModules(ctx, command); err != nil {
-			return command, err
-		}
-	} else {
-		svc.Changes.AgreeIfKnown(ctx, transform.RekeyVersion) // until then, new keys stay in their source's partition
+	if command.Stateful, err = svc.statefulModules(ctx, command); err != nil {
+		return command, err
 	}
 	if err := svc.group(ctx, &command); err != nil {
 		return command, err
@@ -121,11 +114,8 @@ func (svc *Derivations) DerivationCommand(
 	if start := spec.StartFrom; start != "" && start != metadata.StartEarliest && start != metadata.StartLatest {
 		command.StartFrom, command.Begin = "", start
 	}
-	if err := svc.agreeOnInputs(ctx, command); err != nil {
-		return command, err
-	}
-	err = svc.restartTotals(ctx, &command)
-	return command, err
+	svc.restartTotals(ctx, &command)
+	return command, nil
 }
 
 // prepareInputs checks the topics of a derivation with several inputs, and makes the first its Topic.
@@ -146,22 +136,6 @@ func (svc *Derivations) prepareInputs(ctx context.Context, c *metadata.PutDeriva
 		}
 	}
 	return nil
-}
-
-// agreeOnInputs raises the format version for a command with several inputs, unless the command would be refused.
-func (svc *Derivations) agreeOnInputs(ctx context.Context, c metadata.PutDerivation) error {
-	if len(c.Inputs) == 0 || svc.Meta.Image().AgreedVersion() >= metadata.InputsVersion {
-		return nil
-	}
-	if _, _, err := metadata.Apply(svc.Transforms.Loader.Image(), metadata.Entry{At: time.Now(), Command: c}); err != nil {
-		return err
-	}
-	agreed, err := svc.Changes.AgreeUnlessHeld(ctx, metadata.InputsVersion)
-	if err == nil && !agreed {
-		return errcode.New(errcode.UnsupportedVersion, "derivation %s has several inputs, which needs format version %d; "+
-			"upgrade all brokers and finalize the upgrade", c.Name, metadata.InputsVersion)
-	}
-	return err
 }
 
 // AlterDerivation implements broker.Broker.AlterDerivation.

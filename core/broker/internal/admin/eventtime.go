@@ -9,7 +9,8 @@ import (
 
 // fillTimeDefaults completes the idle timeout of a derivation, and the grace periods and dead-letter topics of its windows and joins.
 func (svc *Derivations) fillTimeDefaults(ctx context.Context, c *metadata.PutDerivation) error {
-	if !svc.Meta.Format().Permits(metadata.DefaultsVersion) { // the command raises the version, unless it is refused
+	if !svc.Meta.Image().Upgraded() {
+		c.DefaultIdleTimeoutMS = metadata.FormerIdleTimeoutMS
 		if c.IdleTimeoutMS == metadata.IdleTimeoutAuto {
 			c.IdleTimeoutMS = metadata.FormerIdleTimeoutMS
 		}

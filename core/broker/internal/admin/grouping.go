@@ -8,7 +8,6 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -29,9 +28,6 @@ type analysis struct {
 	groups  metadata.Grouping // as it would be without shuffle.Order
 	stages  []shuffle.Stage
 	certain bool
-	// needsFlow means that the stages are exact only under metadata.FlowVersion: they keep state, whose timers and groups
-	// depend on other steps, read tables, place records by a new key, or may compute a route that a join must wait for.
-	needsFlow bool
 }
 
 // analyze takes resolved stages that read some sources and write to an output.
@@ -53,7 +49,6 @@ func (g groupings) analyze(
 			a.Grouping = order
 		}
 	}
-	a.needsFlow = a.Stateful || a.Orders || readsTables(stages) || shuffle.Has(described, builtin.SetsKeys|builtin.Unknown)
 	return a, nil
 }
 
@@ -157,14 +152,8 @@ func (svc *Derivations) group(ctx context.Context, c *metadata.PutDerivation) er
 	if err != nil || source == nil { // the command reports a missing topic
 		return err
 	}
-	stateful := c.Stateful
-	if g.Image.AgreedVersion() < metadata.WatermarkVersion { // the command cannot list them
-		if stateful, err = svc.statefulModules(ctx, *c); err != nil {
-			return err
-		}
-	}
 	a, err := g.analyze(ctx, c.Sources(), c.Output, stages, func(s metadata.Stage) bool {
-		return slices.Contains(stateful, metadata.ModuleRef(s.Module, s.Version))
+		return slices.Contains(c.Stateful, metadata.ModuleRef(s.Module, s.Version))
 	})
 	if err != nil {
 		return err
@@ -180,38 +169,17 @@ func (svc *Derivations) group(ctx context.Context, c *metadata.PutDerivation) er
 	}
 	may, certain := g.split(ctx, old)
 	a.WasSplit = certain || may && !a.certain
-	agreed, err := svc.agreesOnFlow(ctx, &a)
-	if err != nil {
-		return err
-	}
-	if agreed {
-		c.Grouping = &a.Grouping
-	} else if a.Stateful && a.groups.Spans(source, old) && !a.WasSplit {
-		return errcode.New(errcode.UnsupportedVersion, "derivation %s groups records across the partitions of topic %s, which needs "+
-			"format version %d; upgrade all brokers and finalize the upgrade", c.Name, c.Topic, metadata.FlowVersion)
-	}
+	a.KeyValues = a.KeyValues && g.Image.Upgraded()
+	c.Grouping = &a.Grouping
 	return nil
 }
 
 // restartTotals sets c.Restart. The rest of the command must be final.
-func (svc *Derivations) restartTotals(ctx context.Context, c *metadata.PutDerivation) error {
+func (svc *Derivations) restartTotals(ctx context.Context, c *metadata.PutDerivation) {
 	g := svc.Topics.groupings(svc.Transforms.Loader.Image())
-	old := g.Image.Derivation(c.Name)
-	if old == nil || !old.KeepsState(g.Image) {
-		return nil
+	if old := g.Image.Derivation(c.Name); old != nil && old.KeepsState(g.Image) {
+		c.Restart = g.misreadTotals(ctx, old, *c)
 	}
-	names := g.misreadTotals(ctx, old, *c)
-	if len(names) == 0 {
-		return nil
-	}
-	agreed, err := svc.Changes.AgreeUnlessHeld(ctx, metadata.ServicesVersion)
-	if agreed {
-		c.Restart = names
-	} else if err == nil {
-		err = errcode.New(errcode.UnsupportedVersion, "derivation %s has totals by key, and another grouping or a window needs format version %d; "+
-			"finalize the upgrade, or give the stage a new id", c.Name, metadata.ServicesVersion)
-	}
-	return err
 }
 
 // misreadTotals returns the state names for which a command would pair stages as in shuffle.Stage.MisreadsTotals. It finds none
@@ -235,27 +203,6 @@ func (g groupings) misreadTotals(ctx context.Context, old *metadata.Derivation, 
 		}
 	}
 	return names
-}
-
-// agreesOnFlow reports whether metadata.FlowVersion is agreed. It raises the version only for stages that need it, because
-// that rules out a downgrade. For stateful stages, it goes on to the newest version that they use if it can, and otherwise removes
-// that use from a.
-func (svc *Derivations) agreesOnFlow(ctx context.Context, a *analysis) (bool, error) {
-	if a.Stateful {
-		if agreed, err := svc.Changes.AgreeUnlessHeld(ctx, metadata.DefaultsVersion); agreed || err != nil {
-			return agreed, err
-		}
-		a.KeyValues = false
-	}
-	if shuffle.Has(a.stages, builtin.Aggregates) {
-		if agreed, err := svc.Changes.AgreeUnlessHeld(ctx, metadata.WindowsVersion); agreed || err != nil {
-			return agreed, err
-		}
-	}
-	if a.needsFlow {
-		return svc.Changes.AgreeUnlessHeld(ctx, metadata.FlowVersion)
-	}
-	return svc.Meta.Image().AgreedVersion() >= metadata.FlowVersion, nil
 }
 
 // checkRows refuses a replay that could write an old row of a compacted topic without the newer one, which precedes its start.
@@ -294,14 +241,9 @@ func (svc *Derivations) alter(ctx context.Context, c metadata.AlterDerivation) (
 			if err != nil {
 				return metadata.Result{}, err
 			}
-			agreed, err := svc.agreesOnFlow(ctx, &a)
-			if err != nil {
-				return metadata.Result{}, err
-			}
-			if agreed {
-				replay.Grouping = &a.Grouping
-			}
-			if replay.Grouping != nil && c.Expected == nil {
+			a.KeyValues = a.KeyValues && g.Image.Upgraded()
+			replay.Grouping = &a.Grouping
+			if c.Expected == nil {
 				replay.Expected = new(d.Version)
 			}
 		}

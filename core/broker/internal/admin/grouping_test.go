@@ -64,25 +64,6 @@ func TestCountsByKeyDoNotContinueInOtherGroups(t *testing.T) {
 	}
 }
 
-func TestAHeldClusterRefusesToContinueCountsInOtherGroups(t *testing.T) {
-	for _, tt := range []struct{ before, refused string }{
-		{`{}`, `{"by":"value.user"}`},
-		{`{}`, `{"size":"1h"}`},
-		{`{} {"fields":["n"]}`, `{"by":"value.user"}`},
-	} {
-		s := newSandbox(t, brokertest.Start(t, broker.Options{HoldFormatVersion: metadata.ServicesVersion - 1}), "in", "out")
-		s.pushPlugin(t, "aggregate")
-		for config := range strings.FieldsSeq(tt.before) {
-			s.derive("in", "out", aggregateWith(config))
-		}
-		spec := api.DerivationSpec{Topic: "in", Output: "out", Stages: []api.Stage{aggregateWith(tt.refused)}}
-		_, _, err := s.PutDerivation(t.Context(), "out", spec, nil)
-		brokertest.WantError(t, err, errcode.UnsupportedVersion)
-		spec.Stages[0].ID = "users"
-		s.derive("in", "out", spec.Stages...)
-	}
-}
-
 func TestExistingDerivationKeepsItsGroupsUntilAReplay(t *testing.T) {
 	s := newGroupingSandbox(t)
 	// As an older broker would create it:
@@ -118,14 +99,6 @@ func TestExistingDerivationKeepsItsGroupsUntilAReplay(t *testing.T) {
 	expect(false, "a", "b")
 }
 
-func TestAHeldClusterRefusesGroupsThatSpanPartitions(t *testing.T) {
-	for _, held := range []int{metadata.StateVersion, metadata.FlowVersion - 1} {
-		s := groupingSandboxWith(t, broker.Options{HoldFormatVersion: held})
-		_, _, err := s.PutDerivation(t.Context(), "out", api.DerivationSpec{Topic: "in", Output: "out", Stages: []api.Stage{uniqueValues}}, nil)
-		brokertest.WantError(t, err, errcode.UnsupportedVersion)
-	}
-}
-
 func TestUpdateThatRegroupsState(t *testing.T) {
 	s := newGroupingSandbox(t)
 	s.derive("in", "out", api.Stage{Module: "unique", Config: json.RawMessage(`{"within":"1d"}`)})
@@ -156,15 +129,6 @@ func TestStageThatKeepsKeys(t *testing.T) {
 		d, err := s.Derivation(t.Context(), "out")
 		return err == nil && strings.Contains(d.PauseReason, "keeps_keys")
 	})
-}
-
-func TestRepartitioningBesideAnOlderBroker(t *testing.T) {
-	s := newGroupingSandbox(t)
-	older := metadata.RegisterBroker{ID: "1", Incarnation: "a", Peer: "127.0.0.1:1", HTTP: "http://127.0.0.1:1", Knows: metadata.FlowVersion - 1}
-	_, err := s.Parts.Meta.Propose(t.Context(), older)
-	s.check(err)
-	_, _, err = s.PutDerivation(t.Context(), "out", api.DerivationSpec{Topic: "in", Output: "out", Stages: []api.Stage{uniqueValues}}, nil)
-	brokertest.WantError(t, err, errcode.UnsupportedVersion)
 }
 
 // counting is a sandbox in which derivation "out" counts the records of "in" by key.
@@ -281,7 +245,7 @@ func TestTickIsNoRecordOutsideItsPartition(t *testing.T) {
 }
 
 func TestDerivationsGetTheDefaultsOfTheFormatVersion(t *testing.T) {
-	for hold, want := range map[int]int64{0: metadata.IdleTimeoutAuto, metadata.DefaultsVersion - 1: 30_000} {
+	for hold, want := range map[int]int64{0: metadata.IdleTimeoutAuto, metadata.FloorVersion: 30_000} {
 		s := groupingSandboxWith(t, broker.Options{HoldFormatVersion: hold})
 		_, _, err := s.PutDerivation(t.Context(), "out", api.DerivationSpec{
 			Topic: "in", Output: "out", IdleTimeoutMS: api.IdleTimeoutAuto,
@@ -291,9 +255,6 @@ func TestDerivationsGetTheDefaultsOfTheFormatVersion(t *testing.T) {
 		image := s.Parts.Meta.Image()
 		if got := image.Derivation("out").IdleTimeoutMS; got != want {
 			t.Errorf("with the hold %d, the idle timeout is %d, want %d", hold, got, want)
-		}
-		if got := image.AgreedVersion(); got < metadata.FlowVersion {
-			t.Errorf("the routes of a module are not recorded under format version %d", got)
 		}
 	}
 }

@@ -18,11 +18,11 @@ func growing(image *metadata.Image, command metadata.Command) (metadata.AlterTop
 	return c, nil
 }
 
-// serve makes a change of a topic. It adds partitions through Grow, unless the cluster cannot store the boundary, or a link
-// makes the change, which has the ends of its source.
+// serve makes a change of a topic. It adds partitions through Grow, unless the topic is internal, or a link makes
+// the change, which has the ends of its source.
 func (svc *Topics) serve(ctx context.Context, command metadata.Command, topic string) error {
 	c, t := growing(svc.Meta.Image(), command)
-	if t != nil && c.Linked == 0 && catalog.KeptIn(topic) == "" && svc.Meta.Format().Permits(metadata.FlowVersion) {
+	if t != nil && c.Linked == 0 && catalog.KeptIn(topic) == "" {
 		checked := func(ctx context.Context) (metadata.Command, error) {
 			return c, svc.refuseSplitKeys(ctx, svc.Meta.Image(), c)
 		}
@@ -32,16 +32,12 @@ func (svc *Topics) serve(ctx context.Context, command metadata.Command, topic st
 		failed, err := svc.Fresh.Reconciler.Reconcile(ctx)
 		return disk.StorageError(cmp.Or(err, failed[topic]))
 	}
-	if t != nil && !svc.Changes.AgreeIfKnown(ctx, metadata.FlowVersion) { // the metadata notes the growth from that version
-		c.Followers = nil
-		command = c
-	}
 	_, err := svc.Changes.Serve(ctx, command, topic)
 	return err
 }
 
 // checkGrowth refuses a change that would move keys away from the state of a derivation, or from their rows. It returns any
-// other command as it is. The state machine repeats the check of state once metadata.FlowVersion is agreed.
+// other command as it is. The state machine repeats the check of state.
 func (svc *Topics) checkGrowth(ctx context.Context, image *metadata.Image, command metadata.Command) (metadata.Command, error) {
 	c, t := growing(image, command)
 	if c.Name == "" || catalog.KeptIn(c.Name) != "" || t != nil && t.Link != nil && c.Linked == 0 {

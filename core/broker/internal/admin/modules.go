@@ -23,7 +23,6 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/remedy"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/engine"
@@ -68,14 +67,13 @@ func (svc *Modules) PutModule(ctx context.Context, name string, wasm []byte) (m 
 	info := compiled.Info()
 	compiled.Release()
 	debug.FreeOSMemory() // a compilation leaves much, which the collector would not look at for minutes
-	if err := svc.checkSupported(ctx, name, info); err != nil {
+	if err := svc.checkSupported(name, info); err != nil {
 		svc.forget(fmt.Sprintf("%x", info.SHA256))
 		return nil, false, err
 	}
 	if err := svc.Changes.Space.Need(disk.ChangeRoom + int64(len(wasm))); err != nil {
 		return nil, false, err
 	}
-	svc.Changes.SkipLostVersions(ctx)
 	var r metadata.Result
 	var refused error // by the metadata; other errors are the store's
 	err = svc.Files.Add(wasm, func(hash string) error {
@@ -102,26 +100,13 @@ func (svc *Modules) PutModule(ctx context.Context, name string, wasm []byte) (m 
 	return svc.describe(ctx, r.Module), r.Created, nil
 }
 
-// checkSupported refuses a module that an older broker of the cluster could not load.
-func (svc *Modules) checkSupported(ctx context.Context, name string, info module.Info) error {
-	if abi.IsStateful(info.Imports) && !svc.Changes.AgreeIfKnown(ctx, metadata.StateVersion) {
-		return errcode.New(errcode.UnsupportedVersion,
-			"module %q keeps state, which needs version %d of the cluster; upgrade all brokers, then retry",
-			name, metadata.StateVersion)
+// checkSupported refuses a module that the previous release could not load.
+func (svc *Modules) checkSupported(name string, info module.Info) error {
+	if slices.Contains(info.Imports, abi.ImportModule+"."+abi.ImportTimeZone) && !svc.Meta.Image().Upgraded() {
+		return errcode.New(errcode.UnsupportedVersion, "module %q uses time zones, which need format version %d; "+
+			"upgrade all brokers and finalize the upgrade, then retry", name, metadata.KnownVersion)
 	}
-	if slices.Contains(info.Imports, abi.ImportModule+"."+abi.ImportTimeZone) &&
-		!svc.Changes.AgreeIfKnown(ctx, metadata.DefaultsVersion) {
-		return errcode.New(errcode.UnsupportedVersion,
-			"module %q uses time zones, which need version %d of the cluster; upgrade all brokers, then retry",
-			name, metadata.DefaultsVersion)
-	}
-	if !slices.Contains(info.Imports, abi.ImportModule+"."+abi.ImportPrincipal) ||
-		svc.Changes.AgreeIfKnown(ctx, peerapi.OnBehalfVersion) {
-		return nil
-	}
-	return errcode.New(errcode.UnsupportedVersion,
-		"module %q imports %s, which needs version %d of the cluster; upgrade all brokers, then retry",
-		name, abi.ImportPrincipal, peerapi.OnBehalfVersion)
+	return nil
 }
 
 // Modules implements broker.Broker.Modules.

@@ -154,7 +154,7 @@ func TestAnUpdateAfterAReplayKeepsThePartitioner(t *testing.T) {
 }
 
 func TestAnOlderDerivationReportsAKeyInTwoPartitions(t *testing.T) {
-	s := counting{groupingSandboxWith(t, broker.Options{HoldFormatVersion: metadata.FlowVersion - 1})}
+	s := counting{newGroupingSandbox(t)}
 	wasm, err := plugins.Module("aggregate")
 	s.check(err)
 	aggregate := brokertest.Push(t, s.Broker, "aggregate", wasm)
@@ -172,7 +172,12 @@ func TestAnOlderDerivationReportsAKeyInTwoPartitions(t *testing.T) {
 		brokertest.MakeTopic(t, s.Broker, name+"-out", 1)
 		s.put(t, name, 0, c.left)
 		s.put(t, name, 1, c.right)
-		s.derive(name, name+"-out", c.plugin)
+		put, err := s.Parts.Derivations.DerivationCommand(t.Context(), name+"-out",
+			api.DerivationSpec{Topic: name, Output: name + "-out", Stages: []api.Stage{c.plugin}}, nil)
+		s.check(err)
+		put.Grouping = nil // as in release 0.4.0
+		_, err = s.Parts.Changes.Serve(t.Context(), put, "")
+		s.check(err)
 		replicatest.Await(t, name+" is sampled", func() bool { // a slow sample is given up
 			d, err := s.Derivation(t.Context(), name+"-out")
 			if s.check(err); d.SplitGroups && !c.split {

@@ -19,7 +19,7 @@ type RowOrder struct{ Topics *Topics }
 // must remember the first row. One that a switch sets is repartitioned within that switch.
 func (o RowOrder) Prepare(ctx context.Context, c metadata.Command) (metadata.Command, error) {
 	image := o.Topics.Meta.Image()
-	if image.AgreedVersion() < metadata.FlowVersion || !o.mayMixRows(ctx, image, c) {
+	if !o.mayMixRows(ctx, image, c) {
 		return c, nil
 	}
 	next, _, err := metadata.Apply(image, metadata.Entry{At: time.Now(), Command: c})

@@ -55,18 +55,3 @@ func TestStateStaysWithItsStage(t *testing.T) {
 	_, err = broker.StateOf(s.Broker.Broker).Read(t.Context(), "out", api.StateQuery{})
 	brokertest.WantError(t, err, errcode.InvalidRequest)
 }
-
-func TestDerivationBesideAnOlderBroker(t *testing.T) {
-	s := newSandbox(t, brokertest.Start(t, broker.Options{}), "in", "out")
-	older := metadata.RegisterBroker{ID: "1", Incarnation: "a", Peer: "127.0.0.1:1", HTTP: "http://127.0.0.1:1", Knows: metadata.StateVersion}
-	_, err := s.Parts.Meta.Propose(t.Context(), older)
-	s.check(err)
-	spec := api.DerivationSpec{Topic: "in", Output: "out", Stages: []api.Stage{s.probe}}
-	d, _, err := s.PutDerivation(t.Context(), "d", spec, nil)
-	if err != nil || d.IdleTimeoutMS != 0 {
-		t.Fatalf("%+v, %v", d, err)
-	}
-	spec.IdleTimeoutMS = 1000
-	_, _, err = s.PutDerivation(t.Context(), "d", spec, nil)
-	brokertest.WantError(t, err, errcode.UnsupportedVersion)
-}

@@ -3,7 +3,6 @@ package admin
 import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
-	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // TierReplica is the tiered storage of one replica.
@@ -26,9 +25,6 @@ func (svc *Topics) TierReplicas() (replicas []TierReplica) {
 	}
 	return replicas
 }
-
-// knowTiers reports whether all brokers answer the calls that include tiered storage.
-func (svc *Topics) knowTiers() bool { return svc.Meta.Image().AgreedVersion() >= metadata.TierVersion }
 
 // addTier adds a partition's figures to the totals of its topic.
 func addTier(t *api.Topic, tier api.PartitionTier) {

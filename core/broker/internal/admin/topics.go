@@ -213,11 +213,8 @@ func (svc *Topics) measureElsewhere(ctx context.Context) map[partitionID]peerapi
 	for _, other := range svc.Fresh.Others() {
 		wait.Go(func() {
 			var answer peerapi.MeasuredTiers
-			call, into := peerapi.CallMeasureTiers, peerapi.Message(&answer)
-			if !svc.knowTiers() {
-				call, into = peerapi.CallMeasure, &answer.Measured
-			}
-			if _, err := svc.Leaders.Call(ctx, other, remote.Question{Call: call, Message: &peerapi.Measure{}}, into); err != nil {
+			q := remote.Question{Call: peerapi.CallMeasureTiers, Message: &peerapi.Measure{}}
+			if _, err := svc.Leaders.Call(ctx, other, q, &answer); err != nil {
 				return
 			}
 			mu.Lock()
@@ -309,11 +306,7 @@ func (svc *Topics) askStates(ctx context.Context, t *catalog.TopicState, states 
 func (svc *Topics) statesLedBy(ctx context.Context, broker raft.ServerID, t *catalog.TopicState) []api.PartitionState {
 	m := peerapi.Describe{Partition: peerapi.Partition{TopicID: uint64(t.ID), Topic: t.Name}}
 	var answer peerapi.DescribedTiers
-	call, into := peerapi.CallDescribeTiers, peerapi.Message(&answer)
-	if !svc.knowTiers() {
-		call, into = peerapi.CallDescribe, &answer.Described
-	}
-	if _, err := svc.Leaders.Call(ctx, broker, remote.Question{Call: call, Message: &m}, into); err != nil {
+	if _, err := svc.Leaders.Call(ctx, broker, remote.Question{Call: peerapi.CallDescribeTiers, Message: &m}, &answer); err != nil {
 		return nil
 	}
 	return answer.States

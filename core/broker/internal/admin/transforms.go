@@ -66,34 +66,17 @@ func (svc *Transforms) PipelineCommand(
 	if err := svc.checkStages(ctx, catalog.WriteSpec(topicName, proposed)); err != nil {
 		return c, err
 	}
-	svc.Changes.SkipLostVersions(ctx)
-	svc.Changes.AgreeIfKnown(ctx, metadata.TableVersion) // for transform.Plan.Named
-	svc.agreeOnJoins(ctx, slices.Concat(stages, tried))
 	if c.NewTopics, err = svc.Topics.missingDeadLetterTopics(svc.Loader.Image(), topicName, slices.Concat(stages, tried)); err != nil {
 		return c, err
 	}
 	if spec.AllWrites == nil && svc.Loader.Image().Pipeline(topicName) == nil {
-		spec.AllWrites = new(svc.Meta.Image().AgreedVersion() >= metadata.StateVersion)
-	}
-	if all := spec.AllWrites; all != nil && !*all && svc.Meta.Image().AgreedVersion() < metadata.StateVersion {
-		spec.AllWrites = nil // no pipeline has the option, and older brokers could not read the command
+		spec.AllWrites = new(true)
 	}
 	t := svc.Meta.Image().Topic(topicName)
 	return metadata.SetPipeline{
 		Topic: topicName, Stages: stages, Expected: expected, Retire: true, Candidate: candidate, AllWrites: spec.AllWrites,
 		Standby: t != nil && t.Link != nil, NewTopics: c.NewTopics,
 	}, nil
-}
-
-func readsTables(stages []metadata.Stage) bool {
-	return slices.ContainsFunc(stages, func(s metadata.Stage) bool { return len(s.Tables) > 0 })
-}
-
-// agreeOnJoins raises the format version for stages that read tables, so that the routes of their fillers are recorded.
-func (svc *Transforms) agreeOnJoins(ctx context.Context, stages []metadata.Stage) {
-	if readsTables(stages) {
-		svc.Changes.AgreeIfKnown(ctx, metadata.FlowVersion)
-	}
 }
 
 // checkStages compiles the stages of spec, whose topic must exist, without putting them to use. Stages that name no version are
@@ -181,14 +164,8 @@ func (svc *Transforms) ViewCommand(ctx context.Context, name string, spec api.Vi
 	if err := svc.refuseOtherTopic(ctx, name, spec.Topic); err != nil {
 		return c, err
 	}
-	svc.Changes.SkipLostVersions(ctx)
-	svc.agreeOnJoins(ctx, stages)
 	c = metadata.PutView{Name: name, Topic: spec.Topic, Stages: stages, Expected: expected}
-	if image := svc.Meta.Image(); c.NameWasUsed(image) {
-		// Once the version is agreed, the flag also covers a deletion that precedes the command.
-		c.ReusesName = image.AgreedVersion() >= metadata.WatermarkVersion ||
-			image.View(name) == nil && svc.Changes.AgreeIfKnown(ctx, metadata.WatermarkVersion)
-	}
+	c.ReusesName = c.NameWasUsed(svc.Meta.Image())
 	return c, nil
 }
 

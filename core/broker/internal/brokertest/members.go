@@ -2,6 +2,7 @@ package brokertest
 
 import (
 	"bytes"
+	"cmp"
 	"log/slog"
 	"net"
 	"os"
@@ -50,7 +51,7 @@ func MemberAt(t *testing.T, of *Broker, changes ...func(*broker.Options)) (*Brok
 		replicatest.Await(t, "the cluster admits or refuses the broker", func() bool {
 			joined, err = of.Admit(t.Context(), api.BrokerSpec{
 				ID: o.BrokerID, Directory: identity.Directory, HTTP: o.Advertise, Peer: o.Peer.Address,
-				Knows: metadata.KnownVersion,
+				Knows: cmp.Or(o.HoldFormatVersion, metadata.KnownVersion),
 			})
 			return !errcode.Is(err, errcode.RequestTimedOut)
 		})

@@ -24,8 +24,6 @@ func (svc *Service) setMaintenance(ctx context.Context, id string, enabled bool)
 		return new(svc.status()), nil
 	case b == nil:
 		return nil, errcode.New(errcode.BrokerIDNotRegistered, "the cluster has no broker %.100q", id)
-	case !b.Maintenance && !enabled: // a proposal would raise the format version for nothing
-		return new(svc.statusOf(ctx, b)), nil
 	}
 	r, err := svc.Changes.Spread(ctx, metadata.SetMaintenance{ID: id, Enabled: enabled})
 	if err != nil {

@@ -13,7 +13,6 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/broker/internal/cluster"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 )
 
@@ -123,13 +122,11 @@ func TestMaintenanceOfTheSoleVoter(t *testing.T) {
 
 func TestMaintenanceRefusals(t *testing.T) {
 	t.Parallel()
-	held := func(o *broker.Options) { o.HoldFormatVersion = metadata.MaintenanceVersion - 1 }
-	first, _ := brokertest.MemberAt(t, nil, held)
+	first, _ := brokertest.MemberAt(t, nil)
 	brokertest.WantError(t, setMaintenance(t, first, "1", true), errcode.BrokerInUse)
 	brokertest.WantError(t, setMaintenance(t, first, "2", true), errcode.BrokerIDNotRegistered)
 	must(t, 0, setMaintenance(t, first, "1", false))
-	brokertest.MemberAt(t, first, held)
-	brokertest.WantError(t, setMaintenance(t, first, "2", true), errcode.UnsupportedVersion)
+	brokertest.MemberAt(t, first)
 	must(t, 0, setMaintenance(t, first, "2", false))
 }
 

@@ -61,9 +61,6 @@ func (svc *Service) admit(ctx context.Context, spec api.BrokerSpec) (id string, 
 	if command.Replaces, err = svc.predecessor(ctx, spec); err != nil {
 		return "", err
 	}
-	if command.Replaces != "" && spec.Knows >= metadata.WatermarkVersion {
-		svc.Changes.AgreeIfKnown(ctx, metadata.WatermarkVersion) // for metadata.Founding
-	}
 	for {
 		if spec.ID == "" {
 			command.ID = nextID(svc.Meta.Image(), spec.Directory)
@@ -95,8 +92,12 @@ func (svc *Service) register(ctx context.Context, returns bool) error {
 	if err != nil {
 		return disk.StorageError(err)
 	}
+	address := svc.Member.Options.Address
+	if b := svc.Meta.Image().Broker(string(svc.ID)); b != nil && address == "" { // the last broker may close its peer port
+		address = b.Peer
+	}
 	_, err = svc.Changes.Propose(ctx, metadata.RegisterBroker{
-		ID: string(svc.ID), Incarnation: identity.Directory, Peer: svc.Member.Options.Address, HTTP: svc.Advertise, Rack: svc.Member.Options.Rack,
+		ID: string(svc.ID), Incarnation: identity.Directory, Peer: address, HTTP: svc.Advertise, Rack: svc.Member.Options.Rack,
 		Knows: svc.Meta.Format().Limit(), Returns: returns,
 	})
 	return err

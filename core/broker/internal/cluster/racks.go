@@ -135,16 +135,14 @@ func (r *Racks) staying(at *catalog.Place, id raft.ServerID) *metadata.Broker {
 	return b
 }
 
-// Nearby implements fetch.Racks. It chooses no follower while any broker is, or may be rolled back to, an older version:
-// such a broker refuses the fetch with an error, after which some clients do not return to the leader.
+// Nearby implements fetch.Racks.
 func (r *Racks) Nearby(ctx context.Context, at *catalog.Place, rack string) raft.ServerID {
 	svc := r.Locator.Cluster
 	inRack := func(other catalog.Remote) bool {
 		b := r.staying(at, other.ID)
 		return b != nil && b.Rack == rack
 	}
-	if at.Others == nil || !slices.ContainsFunc(at.Others.Brokers, inRack) ||
-		!svc.Meta.Format().Permits(metadata.MaintenanceVersion) {
+	if at.Others == nil || !slices.ContainsFunc(at.Others.Brokers, inRack) {
 		return ""
 	}
 	var usable []raft.ServerID
@@ -193,9 +191,6 @@ func (r *Racks) Elsewhere(ctx context.Context, at *catalog.Place) (broker raft.S
 		} else if leader != "" {
 			return leader, true
 		}
-	}
-	if !svc.Meta.Format().Permits(metadata.MaintenanceVersion) { // an older follower would not pass the consumer on
-		return "", false
 	}
 	// The leader is among the majority, which a broker that is cut off cannot reach.
 	reachable := svc.Fresh.Leaders.HasQuorum(at)

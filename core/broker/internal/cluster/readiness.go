@@ -15,7 +15,6 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 )
 
@@ -47,7 +46,7 @@ type lagQuery struct {
 	Since time.Duration `json:"since_ns"`
 }
 
-// lagReport is the response of remote.ServiceLagging. An api.Broker has the same field.
+// lagReport is the response of remote.ServiceLagging.
 type lagReport struct {
 	Lagging []api.LaggingReplica `json:"lagging_replicas"`
 }
@@ -66,7 +65,7 @@ func (svc *Service) readiness() error {
 	if svc.Lifetime.Err() != nil {
 		return errcode.New(errcode.ShuttingDown, "the broker is shutting down")
 	}
-	if err := svc.Fresh.Lease.Check(); err != nil {
+	if err := cmp.Or(svc.Meta.Format().CheckFloor(), svc.Fresh.Lease.Check()); err != nil {
 		return err
 	}
 	if !svc.Fresh.IsCurrent() {
@@ -162,16 +161,13 @@ func (svc *Service) askLagging(q lagQuery) laggingHere {
 	all := laggingHere{}
 	var asked sync.WaitGroup
 	for _, b := range svc.Meta.Image().Brokers() {
-		id, service := raft.ServerID(b.ID), remote.ServiceLagging
+		id := raft.ServerID(b.ID)
 		if id == svc.ID || svc.Peers == nil || !svc.Directory.Reachable(id) {
 			continue
 		}
-		if b.Knows < metadata.OperationsVersion {
-			service = remote.ServiceStatus
-		}
 		asked.Go(func() {
 			var report lagReport
-			if answer, err := svc.Peers.Call(ctx, id, service, query); err != nil || json.Unmarshal(answer, &report) != nil {
+			if answer, err := svc.Peers.Call(ctx, id, remote.ServiceLagging, query); err != nil || json.Unmarshal(answer, &report) != nil {
 				return
 			}
 			mu.Lock()

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -34,11 +33,6 @@ func (svc *Service) predecessor(ctx context.Context, spec api.BrokerSpec) (strin
 	if reachable, _ := svc.Succession.Reaches(ctx, id); reachable {
 		return "", errcode.New(errcode.RequestTimedOut,
 			"broker %s may still be running; stop it, or retry when the cluster has noticed its loss", id)
-	}
-	outdated := func(b *metadata.Broker) bool { return b.Knows < metadata.OperationsVersion }
-	if spec.Knows < metadata.OperationsVersion || slices.ContainsFunc(image.Brokers(), outdated) {
-		return "", errcode.New(errcode.DuplicateBrokerRegistration, "broker %s is registered with another data directory, "+
-			"and not every broker's release supports replacing it; join under a new id", id)
 	}
 	return old.Incarnation, nil
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 )
 
@@ -214,30 +213,6 @@ func TestDescriptionsAreRedacted(t *testing.T) {
 	}
 	if listed := must(w.sinks.List(w.as("other", "describe link s"), ""))(t); len(listed) != 0 {
 		t.Errorf("without describe, the list is %+v", listed)
-	}
-}
-
-func TestRolesDuringARollingUpgrade(t *testing.T) {
-	w := start(t, t.TempDir(), broker.AuthOn)
-	self := metadata.RegisterBroker{ID: "1", Incarnation: "i", Peer: "127.0.0.1:1", HTTP: "127.0.0.1:2", Knows: metadata.TableVersion}
-	grant := func() bool {
-		granted := must(w.Security().AddACLs(w.admin, []api.ACL{{Principal: "User:ann", Role: "monitor"}}))(t)
-		includes := slices.ContainsFunc(granted, func(acl api.ACL) bool { return acl.ResourceType == "sink" })
-		if listed := must(w.Security().Roles(w.admin))(t)[0]; (listed.Operations["sink"] != nil) != includes {
-			t.Errorf("the grant includes sinks: %t, but the role is %+v", includes, listed)
-		}
-		return includes
-	}
-	must(w.Parts.Meta.Propose(t.Context(), self))(t)
-	if grant() {
-		t.Error("a role includes sinks before all brokers support them")
-	}
-	_, err := w.Security().AddACLs(w.admin, acls("ann", "alter sink s"))
-	w.want(err, errcode.UnsupportedVersion, "upgrade")
-	self.Knows = metadata.ConnectorVersion
-	must(w.Parts.Meta.Propose(t.Context(), self))(t)
-	if !grant() {
-		t.Error("a role lacks sinks after the upgrade")
 	}
 }
 

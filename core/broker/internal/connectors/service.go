@@ -150,7 +150,6 @@ func (s *Service) CheckAddresses(ctx context.Context, d *Draft) error {
 
 // Store verifies and stores an authorized draft. paused applies only to a new connector.
 func (s *Service) Store(ctx context.Context, d *Draft, paused bool) (_ *api.AnyConnector, created bool, _ error) {
-	s.Changes.SkipLostVersions(ctx)
 	put, err := s.Command(ctx, s.Meta.Image(), d, paused)
 	if err != nil {
 		return nil, false, err
@@ -209,7 +208,7 @@ func (s *Service) Alter(
 	if change.Paused == nil && change.Skip == nil {
 		return nil, errcode.New(errcode.InvalidRequest, "the request changes nothing; set paused to true or false")
 	}
-	in, err := s.Open(ctx, kind, name) // a name that does not exist must not raise the format version
+	in, err := s.Open(ctx, kind, name)
 	if err != nil {
 		return nil, err
 	}

@@ -53,7 +53,6 @@ type InternalTopic interface {
 type coordinators[C coordinating[Q, A], Q, A any] struct {
 	*Host
 	topic    string
-	needs    int // the version that all brokers must have agreed on before the topic is made
 	start    func(p *partition.Partition, logger *slog.Logger) C
 	question func(r *Q) remote.Question // says whether a request is repeatable, and how long it may wait
 	// pack, unless nil, prepares an answer for another broker, where unpack restores it.
@@ -134,11 +133,6 @@ func (c *coordinators[C, Q, A]) open(ctx context.Context) (*catalog.TopicState, 
 	t, err := c.find(ctx)
 	if !errcode.Is(err, errcode.UnknownTopicOrPartition) {
 		return t, err
-	}
-	if c.needs > c.Meta.Image().AgreedVersion() {
-		if _, err := c.Changes.Propose(ctx, metadata.AgreeVersion{Version: c.needs}); err != nil {
-			return nil, err
-		}
 	}
 	keep, small := "-1", "1048576"
 	err = c.Topics.Create(ctx, api.TopicSpec{Name: c.topic, Partitions: internalPartitions, Config: map[string]string{"retention.ms": keep, "segment.bytes": small}})

@@ -42,8 +42,6 @@ func (svc *Queues) AskQueue(ctx context.Context, r *dispatch.Request) (*dispatch
 
 type QueueTopics = queueTopics
 
-const TransactionsVersion = transactionsVersion
-
 func (x *Transactions) Coordinate(ctx context.Context, r *txn.Request) (*txn.Answer, error) {
 	return x.coordinate(ctx, r)
 }

@@ -135,7 +135,7 @@ func TestGroupChecksRemotePartitions(t *testing.T) {
 	b, ctx := c.Brokers[0], t.Context()
 	brokertest.Put(t, b, "orders", 1, "a")
 	req := broker.FetchRequest{Partitions: []broker.FetchPartition{{Topic: "orders", Partition: 1}}}
-	resp, err := b.Fetch(ctx, fetch.WithEpochs(req, true))
+	resp, err := b.Fetch(ctx, fetch.WithEpochs(req))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,8 +34,8 @@ func WithSpans(f GroupFetch) GroupFetch {
 }
 
 // request returns req with the options of the member's fetch.
-func (f *GroupFetch) request(req fetch.FetchRequest, identify bool) fetch.FetchRequest {
-	return fetch.WithSpans(fetch.WithEpochs(req, identify), f.spans)
+func (f *GroupFetch) request(req fetch.FetchRequest) fetch.FetchRequest {
+	return fetch.WithSpans(fetch.WithEpochs(req), f.spans)
 }
 
 // GroupFetched is the answer. Asked has the offsets that its partitions were asked for.
@@ -47,7 +47,6 @@ type GroupFetched struct {
 	Ending []api.GroupOffset
 
 	reads    []*coordinator.Read // the group's state of the partitions in Asked
-	identify bool                // leader epochs are checked
 	deleted  []api.GroupOffset   // how far the member has come in topics that are not there any more
 	begins   bool                // a partition is read from what is committed
 	unstable bool                // one is left out, as a transaction is about to decide what is committed
@@ -69,7 +68,6 @@ func (svc *Groups) FetchGroup(ctx context.Context, f GroupFetch) (*GroupFetched,
 			heartbeat.Newest = true
 			continue
 		}
-		out.identify = out.identify || svc.Positions.EpochsEnabled(ctx)
 		left := time.Until(until)
 		again := out.unstable && left > unstableWait && len(out.Ending) == 0
 		if again {
@@ -114,14 +112,13 @@ func (f *GroupFetch) assigned(is *coordinator.Answer) *GroupFetched {
 		left -= share
 		out.Asked = append(out.Asked, fetch.FetchPartition{Topic: r.Topic, Partition: r.Number, Offset: offset, MaxBytes: share})
 		out.reads = append(out.reads, r)
-		out.identify = out.identify || r.LeaderEpoch != 0 // the metadata here may lag
 	}
 	return out
 }
 
 // fetchAssigned reads what there is, or waits for it. If final is false, the member may be to read something else by now.
 func (svc *Groups) fetchAssigned(ctx context.Context, f *GroupFetch, out *GroupFetched, left time.Duration) (final bool, err error) {
-	if out.FetchResponse, err = svc.fetchBehindRemoved(ctx, out.Asked, f.request(fetch.FetchRequest{}, out.identify)); err != nil {
+	if out.FetchResponse, err = svc.fetchBehindRemoved(ctx, out.Asked, f.request(fetch.FetchRequest{})); err != nil {
 		return false, err
 	}
 	out.passOverDeleted()
@@ -189,7 +186,7 @@ func (svc *Groups) fetchWhileSame(ctx context.Context, f *GroupFetch, out *Group
 		over.Wait()
 		return ends(), nil
 	}
-	req := f.request(fetch.FetchRequest{MinBytes: f.MinBytes, Wait: left}, out.identify)
+	req := f.request(fetch.FetchRequest{MinBytes: f.MinBytes, Wait: left})
 	resp, err := svc.fetchBehindRemoved(wait, out.Asked, req)
 	ended := wait.Err() != nil
 	cancel()

@@ -113,10 +113,6 @@ func (s *gapScanner) round(ctx context.Context) {
 			if len(found) == 0 {
 				continue
 			}
-			if !s.groups.Changes.AgreeIfKnown(ctx, metadata.WatermarkVersion) {
-				s.behind = false
-				return
-			}
 			if err := c.StoreGaps(group, found); err != nil {
 				s.behind = false
 				s.groups.Logger.Debug("cannot store offset gaps; retrying", "group", group, "error", err)
@@ -193,7 +189,7 @@ func (s *gapScanner) read(ctx context.Context, scans []gapScan) []consumergroup.
 			Topic: scan.from.Topic, Partition: scan.from.Number, Offset: scan.from.offset, MaxBytes: gapScanBytes,
 		})
 	}
-	resp, err := s.groups.Reader.FetchUncounted(ctx, fetch.WithEpochs(req, s.groups.Positions.EpochsEnabled(ctx)))
+	resp, err := s.groups.Reader.FetchUncounted(ctx, fetch.WithEpochs(req))
 	if err != nil {
 		return gaps
 	}

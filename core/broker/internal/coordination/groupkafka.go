@@ -8,7 +8,6 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // maxGroupIDBytes limits a name that is part of the key of each of the group's records.
@@ -51,10 +50,6 @@ type groupAsker func(context.Context, *catalog.TopicState, int32, *coordinator.R
 func (svc *Groups) serveKafka(ctx context.Context, r *coordinator.Request, ask groupAsker) (*coordinator.Answer, error) {
 	if err := CheckGroupID(r.Group); err != nil {
 		return nil, err
-	}
-	if !svc.Changes.AgreeIfKnown(ctx, metadata.SecurityVersion) {
-		return nil, errcode.New(errcode.CoordinatorNotAvailable,
-			"Kafka consumer groups need format version %d; upgrade all brokers, then retry", metadata.SecurityVersion)
 	}
 	t, err := svc.open(ctx)
 	if err != nil {

@@ -66,7 +66,7 @@ func (h *Host) logEnds() func(ctx context.Context, topic string) []api.Partition
 }
 
 // offsetsAt resolves spec in the given partitions of a topic, or in all if numbers is nil.
-// If WithEpochs is set and epochs are enabled, logs has the epoch of each offset.
+// If withEpochs is set, logs has the epoch of each offset.
 func (h *Host) offsetsAt(
 	ctx context.Context, topic string, numbers []int32, spec fetch.OffsetSpec, withEpochs bool,
 ) (offsets []coordinator.Offset, logs []coordinator.LogState, err error) {
@@ -86,7 +86,7 @@ func (h *Host) offsetsAt(
 		}
 	}
 	offsets = make([]coordinator.Offset, len(numbers))
-	if withEpochs && h.Positions.EpochsEnabled(ctx) {
+	if withEpochs {
 		logs = make([]coordinator.LogState, len(numbers))
 	}
 	g, ctx := errgroup.WithContext(ctx)

@@ -37,14 +37,9 @@ func createdSince(v *metadata.View, q *queue.Queue) bool {
 	return v != nil && v.FirstVersion > q.Source.View
 }
 
-// recordsDeadLetterIDs reports whether queues are to store the ids of their dead-letter topics.
-func (h *Host) recordsDeadLetterIDs(ctx context.Context) bool {
-	return h.EnforcesAccess && h.Changes.AgreeIfKnown(ctx, metadata.WatermarkVersion)
-}
-
 // DeadLetterID implements dispatch.Bindings.
 func (t queueTopics) DeadLetterID(ctx context.Context, topic string) uint64 {
-	if !t.recordsDeadLetterIDs(ctx) {
+	if !t.EnforcesAccess {
 		return 0
 	}
 	ctx, cancel := context.WithTimeout(ctx, request.LookupWait)

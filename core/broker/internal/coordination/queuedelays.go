@@ -63,8 +63,7 @@ func checkDueHeader(name string) error {
 	return nil
 }
 
-// prepareDueHeader checks the due header of a request that sets a queue, and notes it in the topic. That raises the format
-// version, because an older coordinator would deliver the jobs at once.
+// prepareDueHeader checks the due header of a request that sets a queue, and notes it in the topic.
 func (svc *Queues) prepareDueHeader(ctx context.Context, r *dispatch.Request) error {
 	t := sourceIn(svc.Meta.Image(), r.Config.Topic)
 	if t != nil && r.Config.DueHeader != "" {

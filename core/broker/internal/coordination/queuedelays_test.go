@@ -11,7 +11,6 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
@@ -137,12 +136,11 @@ func TestRetentionOutlastsUnreadJobs(t *testing.T) {
 
 func TestDueHeaderIsRefused(t *testing.T) {
 	t.Parallel()
-	b := brokertest.Start(t, broker.Options{HoldFormatVersion: metadata.MaintenanceVersion - 1})
+	b := brokertest.Start(t, broker.Options{})
 	brokertest.MakeTopic(t, b, "jobs", 1)
 	w := newWorker(t, b, "q", api.QueueSpec{Topic: "jobs"})
 	w.createTopic("compacted", "cleanup.policy", "compact")
 	w.createTopic("sized", "retention.bytes", "1000000")
-	brokertest.WantCode(t, "an older format", w.set(api.QueueSpec{Topic: "jobs", DueHeader: "due"}), errcode.UnsupportedVersion)
 	w.queue = "new"
 	for _, spec := range []api.QueueSpec{
 		{Topic: "compacted", DueHeader: "due"}, {Topic: "sized", DueHeader: "due"},

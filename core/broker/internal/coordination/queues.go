@@ -41,7 +41,7 @@ type Queues struct {
 // NewQueues creates the coordinators and registers them with h.
 func NewQueues(h *Host) *Queues {
 	svc := new(Queues)
-	svc.topic, svc.needs = catalog.QueuesTopic, 4
+	svc.topic = catalog.QueuesTopic
 	svc.start = func(p *partition.Partition, _ *slog.Logger) *dispatch.Coordinator {
 		c := dispatch.New(h.Lifetime, p, queueTopics{h}, h.Answers)
 		c.LimitState(h.StateBudget.Account())
@@ -212,7 +212,7 @@ func (svc *Queues) bind(ctx context.Context, r *dispatch.Request) error {
 	if uint64(t.ID) == r.Source.ID {
 		return errcode.New(errcode.InvalidRequest, "the queue reads %q, and would deliver its own dead letters; choose another dead-letter topic", t.Name)
 	}
-	if svc.recordsDeadLetterIDs(ctx) {
+	if svc.EnforcesAccess {
 		r.Config.DeadLetterID = uint64(t.ID)
 	}
 	return produce.RefuseCompacted(t)

@@ -67,7 +67,7 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 	}
 	t.noteFollowed(ctx, q, topic.Meta)
 	req := fetch.FetchRequest{Partitions: fetchOfRanges(topic.Name, ranges, maxBytes)}
-	resp, err := t.Reader.Fetch(ctx, fetch.WithEpochs(req, t.Positions.EpochsEnabled(ctx)))
+	resp, err := t.Reader.Fetch(ctx, fetch.WithEpochs(req))
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/schema/registry"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 )
 
@@ -26,7 +25,7 @@ func NewSchemas(h *Host, memory *admission.Schemas) *Schemas {
 	svc.topic = catalog.SchemasTopic
 	svc.start = func(p *partition.Partition, _ *slog.Logger) *registry.Registry {
 		r := registry.New(p)
-		r.Recoveries, r.Memory, r.Upgraded, r.Upgrade = h.Recoveries, memory, svc.upgraded, svc.upgrade
+		r.Recoveries, r.Memory = h.Recoveries, memory
 		return r
 	}
 	svc.question = func(r *registry.Request) remote.Question {
@@ -48,7 +47,7 @@ func (svc *Schemas) Ask(ctx context.Context, r *registry.Request) (*registry.Ans
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) && svc.Meta.Image().Topic(svc.topic) == nil {
 		answer, failed := registry.ServeEmpty(ctx, svc.memory, r)
 		if failed == nil && r.TakesLease() { // the first leader waits for it
-			answer.Leased = svc.upgraded()
+			answer.Leased = true
 		}
 		if failed != nil || answer.Refusal != nil || !r.Op.Changes() {
 			return answer, failed
@@ -64,27 +63,8 @@ func (svc *Schemas) Ask(ctx context.Context, r *registry.Request) (*registry.Ans
 	return svc.ask(ctx, t, 0, r)
 }
 
-func (svc *Schemas) upgraded() bool { return svc.Meta.Image().AgreedVersion() >= metadata.FlowVersion }
-
-// upgrade implements registry.Registry.Upgrade. Without any stage, a version of unknown age is rightly older than all of them.
-func (svc *Schemas) upgrade(ctx context.Context, field string) error {
-	if agreed, err := svc.Changes.AgreeUnlessHeld(ctx, metadata.FlowVersion); agreed || err != nil {
-		return err
-	}
-	if image := svc.Meta.Image(); len(image.Pipelines())+len(image.Views())+len(image.Derivations()) == 0 {
-		return nil
-	}
-	return registry.Refuse(registry.NotPermitted, "The schema changes the time unit of field %.200q, which stages detect only from format "+
-		"version %d; upgrade all brokers, run 'wasmill cluster finalize', and retry.", field, metadata.FlowVersion)
-}
-
 // create is open for a topic with one partition, as ids and references span all subjects.
 func (svc *Schemas) create(ctx context.Context) (*catalog.TopicState, error) {
-	if svc.Meta.Image().AgreedVersion() < metadata.OperationsVersion {
-		if _, err := svc.Changes.Propose(ctx, metadata.AgreeVersion{Version: metadata.OperationsVersion}); err != nil {
-			return nil, err
-		}
-	}
 	config := map[string]string{"retention.ms": "-1", "segment.bytes": "16777216"}
 	err := svc.Topics.Create(ctx, api.TopicSpec{Name: svc.topic, Partitions: 1, Config: config})
 	if err != nil && !errcode.Is(err, errcode.TopicAlreadyExists) {

@@ -17,7 +17,7 @@ func TestOnlyTopicsWithDelayedJobsNeedTheCoordinators(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	apply(metadata.AgreeVersion{Version: metadata.MaintenanceVersion})
+	apply(metadata.AgreeVersion{Version: metadata.KnownVersion})
 	apply(metadata.CreateTopic{Name: "jobs", Partitions: 1, Replication: 1})
 	shorten := metadata.AlterTopic{Name: "jobs", Config: map[string]*string{"retention.ms": new("1000")}}
 	if got := shortenedTopics(image, shorten); len(got) != 1 || got[0].HoldsDelayedJobs {

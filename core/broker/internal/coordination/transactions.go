@@ -19,9 +19,6 @@ import (
 )
 
 const (
-	// transactionsVersion is the version of the cluster from which all brokers know markers.
-	transactionsVersion = 4
-
 	defaultTransactionTimeout = time.Minute
 	minTransactionTimeout     = time.Second
 	// maxTransactionTimeout bounds how long a producer can hold up readers (Kafka: transaction.max.timeout.ms).
@@ -41,7 +38,7 @@ var _ txn.RecoveryCounter = (*Transactions)(nil)
 // Connect completes the zero value and registers it with h. It is not a constructor, because the writer of h needs x.
 func (x *Transactions) Connect(h *Host, g *Groups) {
 	x.groups = g
-	x.topic, x.needs = catalog.TransactionsTopic, transactionsVersion
+	x.topic = catalog.TransactionsTopic
 	x.start = func(p *partition.Partition, logger *slog.Logger) *txn.Coordinator {
 		c := txn.New(p, x, &x.counts, logger)
 		c.UseBudget(h.StateBudget)

@@ -283,9 +283,6 @@ func TestForgedTransactions(t *testing.T) {
 	}
 	x.commit() // its marker is not taken for a late one
 	shows(t, b, "orders", "kept", "plain")
-	if v := b.Parts.Meta.Image().AgreedVersion(); v < coordination.TransactionsVersion {
-		t.Errorf("brokers of version %d may open this", v)
-	}
 }
 
 // TestAbortedRecordsDoNotHoldUpAFetch: when they take so much of a read that less than MinBytes is left, no wait brings more.

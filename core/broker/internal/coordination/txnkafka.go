@@ -10,7 +10,6 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/txn"
 )
@@ -26,10 +25,6 @@ func (k KafkaTransactions) Ask(ctx context.Context, r *txn.Request) (*txn.Answer
 	if r.ID == "" || len(r.ID) > maxTransactionalIDBytes || !utf8.ValidString(r.ID) {
 		return nil, errcode.New(errcode.InvalidRequest,
 			"transactional id %.40q must be 1 to %d bytes of UTF-8", r.ID, maxTransactionalIDBytes)
-	}
-	if r.Do != txn.Describe && !k.Changes.AgreeIfKnown(ctx, metadata.SecurityVersion) {
-		return nil, errcode.New(errcode.CoordinatorNotAvailable,
-			"transactions of Kafka clients need format version %d; upgrade all brokers, then retry", metadata.SecurityVersion)
 	}
 	return k.coordinate(ctx, r)
 }

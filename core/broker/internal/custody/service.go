@@ -12,7 +12,6 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/tiering"
-	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // askEvery is how often a copy looks for an original broker.
@@ -24,7 +23,6 @@ type Service struct {
 	Origin  *Origin
 	Peers   remote.Peers // nil for a broker that stays alone
 	Fresh   *reconcile.Freshness
-	Changes *reconcile.Proposer
 	Members Members
 	Brokers func(context.Context) ([]api.Broker, error)
 	Tier    *tiering.Service
@@ -49,9 +47,8 @@ func (s *Service) Run(ctx context.Context) {
 	}
 }
 
-// isOriginal does not trust a broker of an earlier release, which cannot tell whether it is a copy.
 func isOriginal(b api.Broker) bool {
-	return b.State == api.BrokerServing && !b.Fenced && !b.Copied && b.FormatVersion >= metadata.CustodyVersion
+	return b.State == api.BrokerServing && !b.Fenced && !b.Copied
 }
 
 // MayDeliver fails if the data directory is a copy, or the tier store shows that another copy has taken its place.

@@ -4,18 +4,16 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/metadata"
 )
 
 func TestOnlyAVerifiedOriginalVouchesForACopy(t *testing.T) {
 	for name, change := range map[string]func(*api.Broker){
-		"original":        func(*api.Broker) {},
-		"copy":            func(b *api.Broker) { b.Copied = true },
-		"fenced":          func(b *api.Broker) { b.Fenced = true },
-		"unreachable":     func(b *api.Broker) { b.State = api.BrokerUnreachable },
-		"earlier release": func(b *api.Broker) { b.FormatVersion = metadata.TierVersion },
+		"original":    func(*api.Broker) {},
+		"copy":        func(b *api.Broker) { b.Copied = true },
+		"fenced":      func(b *api.Broker) { b.Fenced = true },
+		"unreachable": func(b *api.Broker) { b.State = api.BrokerUnreachable },
 	} {
-		b := api.Broker{State: api.BrokerServing, FormatVersion: metadata.KnownVersion}
+		b := api.Broker{State: api.BrokerServing}
 		if change(&b); isOriginal(b) != (name == "original") {
 			t.Errorf("%s: isOriginal is %v", name, isOriginal(b))
 		}

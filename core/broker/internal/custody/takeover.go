@@ -10,7 +10,6 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // Members are the brokers of a cluster whose directories may have been copied at different times.
@@ -64,14 +63,12 @@ func (s *Service) TakeOver(ctx context.Context, force bool) (*api.TakenOver, err
 	if err != nil {
 		return nil, err
 	}
-	agreed, err := s.Changes.AgreeUnlessHeld(ctx, metadata.DefaultsVersion)
-	if agreed {
-		result.Origins, err = origins, s.Tier.TakeOver(ctx, origins)
+	if result.Held = !s.Fresh.Meta.Image().Upgraded(); !result.Held {
+		result.Origins = origins
+		if err := s.Tier.TakeOver(ctx, origins); err != nil {
+			return nil, err
+		}
 	}
-	if err != nil {
-		return nil, err
-	}
-	result.Held = !agreed
 	for _, b := range brokers {
 		if o := s.ask(ctx, b.ID, step{Apply: true}); o.Error != nil {
 			return nil, o.Error

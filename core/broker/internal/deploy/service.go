@@ -69,7 +69,7 @@ func (s *Service) State(ctx context.Context) (*api.Deployment, error) {
 }
 
 func (s *Service) describe(id uint64, active *metadata.Deployment) *api.Deployment {
-	d := &api.Deployment{ID: id, Supported: s.Meta.Format().Permits(metadata.FlowVersion), LeaseMS: s.Limits.Lease.Milliseconds()}
+	d := &api.Deployment{ID: id, Supported: true, LeaseMS: s.Limits.Lease.Milliseconds()}
 	if active != nil {
 		d.Active, d.Principal, d.StartedAt = true, active.Principal, active.StartedAt
 	}

@@ -18,11 +18,7 @@ func (s *Service) Change(ctx context.Context, principal string, caller Caller, d
 	if w.set, err = w.compare(ctx); err != nil || len(w.set.kept) == 0 {
 		return s.Changes.Serve(ctx, only.command, "")
 	}
-	if s.Meta.Format().Permits(metadata.FlowVersion) {
-		err = s.switchAlone(ctx, principal, w.Request)
-	} else if err = w.checkKeptStates(ctx); err == nil {
-		return s.Changes.Serve(ctx, only.command, "")
-	}
+	err = s.switchAlone(ctx, principal, w.Request)
 	if errcode.Is(err, errcode.DeploymentBlocked) {
 		refusal := errcode.From(err)
 		err = refusal.Reword("%s; allow_mixed (--allow-mixed) makes the change anyway", refusal.Detail)

@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
@@ -146,17 +147,20 @@ func clearFlow(t *testing.T, b *brokertest.Broker, changes []api.DeploymentChang
 
 func TestRoutesThatAPipelineComputesAreDrained(t *testing.T) {
 	t.Parallel()
-	b := single(t, "in", "side", "out")
+	o := broker.Options{DataDir: t.TempDir()}
+	b := prepare(t, []*brokertest.Broker{brokertest.Start(t, o)}, 1, "in", "side", "out")
 	brokertest.Push(t, b, "router", wasmtest.RouteByValue())
 	flow := func(version int, routes []string) []api.DeploymentChange {
 		router := stages(fmt.Sprintf(`router {"v":%d}`, version))
 		router[0].Routes = routes
 		return []api.DeploymentChange{pipeline("in", router), derivation("side", "out", stages(fmt.Sprintf(`router {"v":%d}`, version)))}
 	}
-	// It precedes the format version from which routes are noted.
 	if _, _, err := b.SetPipeline(t.Context(), "in", *flow(0, nil)[0].Pipeline, nil); err != nil {
 		t.Fatal(err)
 	}
+	brokertest.CloseBroker(t, b)
+	brokertest.EditStored(t, o.DataDir, func(image *metadata.Image) { image.Pipeline("in").RoutesNoted = false }) // as in release 0.4.0
+	b = brokertest.Start(t, o)
 	deploy(t, b, flow(0, nil)[1], pause("out", true))
 	brokertest.Put(t, b, "side", 0, "backlog")
 	e := brokertest.WantCode(t, "the switch", try(t, b, api.DeploymentSwitch{Changes: flow(1, nil)}), errcode.DeploymentBlocked)

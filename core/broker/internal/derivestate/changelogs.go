@@ -53,8 +53,6 @@ func (c *Changelogs) create(ctx context.Context, name string, config map[string]
 	switch {
 	case source == nil || image.DerivationByID(d.ID) == nil:
 		return errcode.New(errcode.UnknownDerivation, "derivation %s was deleted or replayed", d.Name)
-	case !c.Topics.Changes.AgreeIfKnown(ctx, metadata.StateVersion):
-		return errcode.New(errcode.UnsupportedVersion, "state needs format version %d; upgrade all brokers", metadata.StateVersion)
 	case log == nil:
 		err = c.Topics.Create(ctx, api.TopicSpec{
 			Name: name, Partitions: source.Partitions, Replication: c.replication(image, source.Replication), Config: config,

@@ -24,7 +24,7 @@ type FetchRequest struct {
 	Wait       time.Duration // and at the latest after this long
 
 	followers bool // replicas here may answer that do not lead
-	identify  bool // report the topic id and leader epoch of each partition; needs agreed version 6
+	identify  bool // report the topic id and leader epoch of each partition
 	spans     bool // see WithSpans
 
 	search *Search // nil for all records
@@ -90,8 +90,8 @@ const (
 
 	// OffsetConfirmedEnd is the high watermark of a leader that a majority has just confirmed: no other broker has more.
 	OffsetConfirmedEnd
-	// OffsetConfirmedLogEnd is OffsetConfirmedEnd including open transactions. It needs metadata.TableVersion.
+	// OffsetConfirmedLogEnd is OffsetConfirmedEnd including open transactions.
 	OffsetConfirmedLogEnd
-	// OffsetCleanEnd is partition.CleanEnd at the leader. It needs metadata.ServicesVersion.
+	// OffsetCleanEnd is partition.CleanEnd at the leader.
 	OffsetCleanEnd
 )

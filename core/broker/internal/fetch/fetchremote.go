@@ -331,13 +331,12 @@ func (r *Reader) fetchRemote(ctx context.Context, req FetchRequest, s share, m *
 	return resp, nil
 }
 
-// runsModules reports whether a leader would run modules for a request, and can report their fuel.
+// runsModules reports whether a leader would run modules for a request.
 func (r *Reader) runsModules(req FetchRequest) bool {
 	image := r.Loader.Image()
-	return image.AgreedVersion() >= peerapi.OnBehalfVersion &&
-		slices.ContainsFunc(req.Partitions, func(p FetchPartition) bool {
-			return len(p.Stages) > 0 || image.View(p.Topic) != nil
-		})
+	return slices.ContainsFunc(req.Partitions, func(p FetchPartition) bool {
+		return len(p.Stages) > 0 || image.View(p.Topic) != nil
+	})
 }
 
 // fits reports whether an answer is one for so many partitions, and describes the batches that came with it.

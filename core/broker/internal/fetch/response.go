@@ -61,8 +61,8 @@ func IsOutOfRange(p *FetchedPartition) bool {
 }
 
 // WithEpochs returns req with the option to report the topic id and leader epoch of each partition.
-func WithEpochs(req FetchRequest, enabled bool) FetchRequest {
-	req.identify = enabled
+func WithEpochs(req FetchRequest) FetchRequest {
+	req.identify = true
 	return req
 }
 

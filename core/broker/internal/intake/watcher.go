@@ -114,7 +114,7 @@ func (w *Watcher) share(ctx context.Context) {
 	for _, e := range w.Delays.topics.Range {
 		notices = e.(*topicDelays).appendUnsent(notices)
 	}
-	if len(notices) > 0 && w.Image().AgreedVersion() >= metadata.FlowVersion {
+	if len(notices) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, shareWait)
 		defer cancel()
 		payload, _ := json.Marshal(notices) // plain fields

@@ -20,9 +20,6 @@ func (s *Service) describeLogs(ctx context.Context, r *coordinator.Request) {
 		o := &r.Offsets[i]
 		o.Detail.Recovery, positions[i] = recovery, positionOf(o, position.AnyEpoch)
 	}
-	if !s.Groups.Positions.EpochsEnabled(ctx) {
-		return
-	}
 	r.Logs = make([]coordinator.LogState, len(positions))
 	for i, valid := range s.Groups.Positions.ValidateAll(ctx, positions) {
 		r.Logs[i].Partition = r.Offsets[i].Partition

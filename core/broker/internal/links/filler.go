@@ -126,7 +126,7 @@ func (f *filler) copyLocal(ctx context.Context, id metadata.TopicID, to int64) e
 	}
 	wanted := fetch.FetchPartition{Topic: from.Name, Partition: f.number, Offset: f.end, MaxBytes: localFetchBytes}
 	response, err := f.Validator.Reader.FetchUncounted(ctx,
-		fetch.WithEpochs(fetch.FetchRequest{Wait: time.Second, Partitions: []fetch.FetchPartition{wanted}}, true))
+		fetch.WithEpochs(fetch.FetchRequest{Wait: time.Second, Partitions: []fetch.FetchPartition{wanted}}))
 	if err != nil {
 		return err
 	}

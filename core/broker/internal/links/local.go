@@ -33,10 +33,6 @@ func (l local) UUID(id metadata.TopicID) [16]byte {
 	return catalog.TopicUUID(l.Image().ClusterID(), id)
 }
 
-func (l local) Held() bool {
-	return l.Image().AgreedVersion() < metadata.FlowVersion && !l.Topics.Meta.Format().Permits(metadata.FlowVersion)
-}
-
 func (l local) MayCopy(ctx context.Context, topic string) error {
 	if err := l.in.Check(ctx); err != nil {
 		return err

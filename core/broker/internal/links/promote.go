@@ -90,16 +90,9 @@ func (p *Promotion) Run(ctx context.Context) (_ *api.LinkPromoted, err error) {
 		return nil, err
 	}
 	changes := p.service.Topics.Changes
-	unread, err := p.suspendRetention(ctx, changes.AgreeIfKnown(ctx, metadata.ServicesVersion))
-	if err != nil {
-		return nil, err
-	}
+	unread := p.suspendRetention(ctx)
 	if _, err := changes.Serve(ctx, metadata.PromoteTopics{Link: c.ID, Topics: p.ids(), Unread: unread}, ""); err != nil {
 		return nil, err
-	}
-	if !changes.AgreeIfKnown(ctx, metadata.DeliveryVersion) && len(p.request.Topics) > 0 {
-		p.warn("below format version %d, the link copies a promoted topic again if you delete it; exclude it from the link first",
-			metadata.DeliveryVersion)
 	}
 	if len(p.request.Topics) == 0 && !c.Paused { // or it would link further topics, and fail once the source is gone
 		if _, err := changes.Spread(ctx, metadata.AlterConnector{Kind: c.Kind, Name: c.Name, Paused: true}); err != nil {

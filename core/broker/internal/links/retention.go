@@ -14,8 +14,8 @@ import (
 // A source deletes whole segments, so it has records beyond its limits, and its groups can still read them. The same limits
 // would delete those records as soon as the copy is promoted. Retention is therefore suspended until all readers have them.
 
-// suspendRetention returns metadata.PromoteTopics.Unread. canSuspend is false below metadata.ServicesVersion.
-func (p *Promotion) suspendRetention(ctx context.Context, canSuspend bool) (map[string][]int64, error) {
+// suspendRetention returns metadata.PromoteTopics.Unread.
+func (p *Promotion) suspendRetention(ctx context.Context) map[string][]int64 {
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
 	defer cancel()
 	s, unread := p.service, map[string][]int64{}
@@ -31,19 +31,12 @@ func (p *Promotion) suspendRetention(ctx context.Context, canSuspend bool) (map[
 		if err != nil {
 			problem = fmt.Sprintf("a reader may not have read records of topic %s that are beyond its retention (%v)", t.Name, err)
 		}
-		switch {
-		case !lags && err == nil:
-		case canSuspend:
+		if lags || err != nil {
 			unread[t.Name] = ends
 			p.warn("%s; retention is suspended until the readers catch up or are deleted, or you change the retention", problem)
-		case p.request.Force:
-			p.warn("%s; they are deleted unless you raise the retention now", problem)
-		default:
-			return nil, lagging("%s; let it catch up, raise the retention at the source, or finalize the upgrade to format version %d",
-				problem, metadata.ServicesVersion)
 		}
 	}
-	return unread, nil
+	return unread
 }
 
 // resumeRetention ends the suspensions that no reader needs any more. After a failure, the next call retries.

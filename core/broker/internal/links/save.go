@@ -32,8 +32,8 @@ func (s *Service) Save(ctx context.Context, name string, request api.LinkSave) (
 	defer func() { err = in.Secrets.ScrubError(err) }()
 	t := s.Topics.Meta.Image().Topic(request.Topic)
 	if t == nil || t.PromotedFrom != in.Connector.ID || t.Promotion == nil {
-		return nil, errcode.New(errcode.InvalidRequest, "link %s has not promoted a topic %.255q, or did so below format version %d",
-			name, request.Topic, metadata.ServicesVersion)
+		return nil, errcode.New(errcode.InvalidRequest, "link %s has not promoted a topic %.255q, or did so below format version 19",
+			name, request.Topic)
 	}
 	if err := s.Connectors.Rules.CheckCreator(in.Connector); err != nil {
 		return nil, err

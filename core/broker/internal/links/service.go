@@ -20,7 +20,6 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/awsauth"
 	"github.com/wasmill/wasmill/core/internal/link"
-	"github.com/wasmill/wasmill/core/internal/outbound"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -89,18 +88,7 @@ func (s *Service) Verify(ctx context.Context, in *connectors.Instance, spec api.
 			return err
 		}
 	}
-	if err := l.Verify(ctx, old); err != nil {
-		return err
-	}
-	setting := outbound.NewerKafkaSetting(spec.From)
-	if spec.Failback {
-		setting = "failback"
-	}
-	if setting != "" && !s.Topics.Changes.AgreeIfKnown(ctx, metadata.ServicesVersion) {
-		return errcode.New(errcode.UnsupportedVersion,
-			"%s needs format version %d; upgrade all brokers and finalize the upgrade, then retry", setting, metadata.ServicesVersion)
-	}
-	return nil
+	return l.Verify(ctx, old)
 }
 
 // Stored creates the topics of a link before its put returns. The running link creates those for which the time does

@@ -6,24 +6,16 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
-	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/internal/lookup"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/raftstore/log"
 )
 
-// forgetAbortedVersion is the cluster version from which compaction drops aborted transactions from the state.
-const forgetAbortedVersion = 6
-
-// compactedVersion is the cluster version from which logs may have compacted segments.
-const compactedVersion = 3
-
 // Compaction compacts partitions, one at a time, apart from maintenance, which must not wait for it.
 type Compaction struct {
 	Catalog *catalog.Catalog
-	due     chan struct{} // has an element when maintenance has run since
-	Changes *reconcile.Proposer
+	due     chan struct{}                   // has an element when maintenance has run since
 	Holds   func(topic, origin string) bool // see partition.Compaction; may be nil
 	Readers *Readers
 	// Tombstones is lookup.Manager.Tombstones.
@@ -75,10 +67,8 @@ func (c *Compaction) partition(topic string, p *partition.Partition, tombstones 
 	start := time.Now()
 	done, err := p.Compact(partition.Compaction{
 		TableBytes: c.TableBytes, Work: func(bytes int) error { return c.pace.wait(c.Lifetime, bytes) },
-		MayForgetAborted: func() bool { return c.Changes.AgreeIfKnown(c.Lifetime, forgetAbortedVersion) },
-		MayErase:         func() bool { return c.Changes.AgreeIfKnown(c.Lifetime, compactedVersion) },
-		Holds:            func(origin string) bool { return c.Holds != nil && c.Holds(topic, origin) },
-		MinTombstoneAge:  tombstones.MinAge, KeepsTombstone: tombstones.Keeps, TombstonesDue: tombstones.Due, Unread: unread,
+		Holds:           func(origin string) bool { return c.Holds != nil && c.Holds(topic, origin) },
+		MinTombstoneAge: tombstones.MinAge, KeepsTombstone: tombstones.Keeps, TombstonesDue: tombstones.Due, Unread: unread,
 	})
 	if err != nil && c.Lifetime.Err() == nil {
 		c.Logger.Warn("compaction failed; progress is kept and maintenance will retry", "partition", p.Name(), "error", err)

@@ -125,8 +125,6 @@ func (a *Server) dispatch(ctx context.Context, r peerRequest) ([]byte, error) {
 		return carryOut(ctx, r, a.measureTiers)
 	case peerapi.CallCoordinate:
 		return carryOut(ctx, r, a.coordinate)
-	case peerapi.CallServe:
-		return carryOut(ctx, r, a.serve)
 	case peerapi.CallValidate:
 		return carryOut(ctx, r, a.validate)
 	case peerapi.CallFetch, peerapi.CallFetchEpochs:
@@ -296,16 +294,6 @@ func (a *Server) measureTiers(ctx context.Context, m *peerapi.Measure, _ []byte)
 		return nil, err
 	}
 	return &peerapi.MeasuredTiers{Measured: *answer}, nil
-}
-
-func (a *Server) serve(ctx context.Context, m *peerapi.Serve, _ []byte) (*peerapi.Done, error) {
-	if err := a.Fresh.Await(ctx, m.Version); err != nil {
-		return nil, err
-	}
-	if err := a.Fresh.ServeAll(ctx); err != nil {
-		return nil, err
-	}
-	return &peerapi.Done{}, a.Fresh.Reconciler.AwaitAllLoaded(ctx) // older releases do not say what has changed
 }
 
 func (a *Server) plan(_ context.Context, m *peerapi.Plan, _ []byte) (*peerapi.PlanIs, error) {

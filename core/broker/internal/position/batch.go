@@ -102,7 +102,7 @@ func (v *Validator) probe(ctx context.Context, checks []*check) {
 		req.Partitions = append(req.Partitions,
 			fetch.FetchPartition{Topic: c.Topic, Partition: c.Partition, Offset: math.MaxInt64, MaxBytes: 1})
 	}
-	resp, err := v.Reader.FetchUncounted(ctx, fetch.WithEpochs(req, true))
+	resp, err := v.Reader.FetchUncounted(ctx, fetch.WithEpochs(req))
 	if err != nil {
 		return
 	}

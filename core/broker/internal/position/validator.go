@@ -12,15 +12,10 @@ import (
 	"math"
 
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
-	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/peerapi"
 )
-
-// epochsVersion is the format version from which all brokers check the leader epochs of consumers. An older broker
-// would deliver records without raising the stored epoch, and the next check would rewind the consumer.
-const epochsVersion = 6
 
 // AnyEpoch is a Position.LeaderEpoch that every record satisfies. It serves to learn the epoch for a new position.
 const AnyEpoch = math.MaxInt32
@@ -36,20 +31,14 @@ type Position struct {
 
 // Validator compares positions with their logs. It is safe for concurrent use.
 type Validator struct {
-	Reader  *fetch.Reader
-	Changes *reconcile.Proposer
-	Image   func() *metadata.Image
-}
-
-// EpochsEnabled reports whether leader epochs may be requested and stored.
-func (v *Validator) EpochsEnabled(ctx context.Context) bool {
-	return v.Changes.AgreeIfKnown(ctx, epochsVersion)
+	Reader *fetch.Reader
+	Image  func() *metadata.Image
 }
 
 // Validate asks the confirmed leader of a partition where a consumer must resume: at p.Offset, or at the lower offset
 // where the log diverges. The result has the leader epoch to store with that offset.
 //
-// A position without an epoch is compared only with the end of the log, which works in every format version. Its
+// A position without an epoch is compared only with the end of the log. Its
 // result has no topic id and no epoch.
 func (v *Validator) Validate(ctx context.Context, p Position) (valid peerapi.Validated, err error) {
 	if p.LeaderEpoch == 0 {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/peerapi"
 )
 
@@ -17,7 +16,7 @@ import (
 const reportWait = time.Second
 
 // RemoteReports asks the other brokers that may lead partitions of a derivation's source for their reports. It omits
-// those of brokers that do not answer. The caller must check that metadata.WatermarkVersion is agreed.
+// those of brokers that do not answer.
 func (d Destinations) RemoteReports(ctx context.Context, source string, id uint64) (reports []streamtime.Report) {
 	t := d.Table().Topics.Get(source)
 	if t == nil || d.Leaders.Peers == nil {
@@ -39,9 +38,7 @@ func (d Destinations) RemoteReports(ctx context.Context, source string, id uint6
 		wait.Go(func() {
 			var answer peerapi.ReportedClocks
 			q, into := remote.Question{Call: peerapi.CallReportClocks, Message: &peerapi.Report{ID: id}}, peerapi.Message(&answer)
-			if agreed := d.Image().AgreedVersion(); agreed < metadata.FlowVersion {
-				q.Call, into = peerapi.CallReport, &answer.Reported
-			} else if agreed < metadata.DefaultsVersion {
+			if !d.Image().Upgraded() {
 				q.Call, into = peerapi.CallReportTimers, &answer.ReportedTimers
 			}
 			if _, err := d.Leaders.CallReachable(ctx, broker, q, into); err == nil {

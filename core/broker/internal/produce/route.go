@@ -59,7 +59,7 @@ func (r *produceRequest) prepareOutputs(ctx context.Context, outputs []transform
 func (r *produceRequest) noteRoutes(ctx context.Context, outputs []transform.Output) error {
 	image := r.Image()
 	p := image.Pipeline(r.topic.Name)
-	if p == nil || len(p.Routed) >= metadata.MaxRoutes || image.AgreedVersion() < metadata.FlowVersion {
+	if p == nil || len(p.Routed) >= metadata.MaxRoutes {
 		return nil
 	}
 	note := metadata.NoteRoutes{Pipeline: p.Topic}

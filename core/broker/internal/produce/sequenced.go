@@ -169,7 +169,7 @@ func (u *sequencedUnit) attempt(ctx context.Context, known partition.Peeked) (se
 		return a, fmt.Errorf("produce to %q: %w", u.topic.Name, err)
 	}
 	plan = plan.For(u.batches[0].Data, u.pipeline.Version())
-	if !plan.Named && u.Image().AgreedVersion() >= metadata.TableVersion {
+	if !plan.Named {
 		plan = plan.Anew()
 		plan.Named = true
 	}

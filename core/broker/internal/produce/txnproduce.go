@@ -71,7 +71,7 @@ func (r *produceRequest) enlisted(batches []byte) []byte {
 // relay is what has another broker write batches of the request.
 func (r *produceRequest) relay(m peerapi.Produce) remote.Question {
 	// Also without a pipeline here: the leader may already have one.
-	q := remote.Question{ForClient: r.Image().AgreedVersion() >= peerapi.OnBehalfVersion}
+	q := remote.Question{ForClient: true}
 	if r.conditional { // a deployment waits no longer than the permit lasts
 		q.Guard = r.permit
 	}

@@ -77,9 +77,6 @@ func TestBrokerThatMissedAPromotionAcceptsWrites(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if !b.Parts.Changes.AgreeIfKnown(t.Context(), metadata.ConnectorVersion) {
-		t.Fatal("the format version was not raised")
-	}
 	propose(metadata.PutConnector{Kind: "link", Name: "old", Spec: []byte("{}")}) // without a source to reach
 	link := &metadata.TopicLink{ID: metadata.Connectors{Image: meta.Image()}.List()[0].ID, Name: "old"}
 	propose(metadata.CreateTopic{Name: "orders", Partitions: 1, Link: link})

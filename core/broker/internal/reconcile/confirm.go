@@ -4,9 +4,8 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"slices"
-	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -15,7 +14,6 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
@@ -24,7 +22,7 @@ type change struct {
 	Version uint64  `json:"version"`          // of an image that has it
 	Pass    bool    `json:"pass,omitempty"`   // it concerns the catalog, not only the image
 	Subject Subject `json:"subject,omitzero"` // that must be loaded
-	// More are further subjects. They need metadata.FlowVersion.
+	// More are further subjects.
 	More []Subject `json:"more,omitempty"`
 }
 
@@ -106,16 +104,8 @@ func (f *Freshness) AnswerApply(ctx context.Context, _ raft.ServerID, question [
 	return nil, err
 }
 
-// holdsLease reports whether a broker's release fences itself. The others do not know remote.ServiceApply either.
-func holdsLease(b *metadata.Broker) bool { return b != nil && b.Knows >= metadata.OperationsVersion }
-
 // ask waits until another broker has applied a change.
 func (f *Freshness) ask(ctx context.Context, id raft.ServerID, c change) error {
-	if !holdsLease(f.Meta.Image().Broker(string(id))) {
-		q := remote.Question{Call: peerapi.CallServe, Message: &peerapi.Serve{Version: c.Version}}
-		_, err := f.Leaders.Call(ctx, id, q, &peerapi.Done{})
-		return err
-	}
 	question, err := json.Marshal(c)
 	if err == nil {
 		_, err = f.Leaders.Peers.Call(ctx, id, remote.ServiceApply, question)
@@ -123,26 +113,20 @@ func (f *Freshness) ask(ctx context.Context, id raft.ServerID, c change) error {
 	return err
 }
 
-// oldReleaseWait is how long a change waits for a broker that cannot be fenced, which may be restarting.
-const oldReleaseWait = 10 * time.Second
-
 // enforce begins to wait until each other broker has applied a committed change or can no longer act without it. done
 // returns REQUEST_TIMED_OUT if that is uncertain for a broker.
 func (p *Proposer) enforce(ctx context.Context, c change) (done func() error) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(p.Lifetime, cancel)
 	var wait sync.WaitGroup
-	var mu sync.Mutex // guards uncertain
-	var uncertain []string
+	var uncertain atomic.Bool
 	for _, b := range p.Meta.Image().Brokers() {
 		if b.ID == p.Self || p.Fresh.Leaders.Peers == nil {
 			continue
 		}
 		wait.Go(func() {
 			if !p.enforceAt(ctx, b, c) {
-				mu.Lock()
-				defer mu.Unlock()
-				uncertain = append(uncertain, b.ID)
+				uncertain.Store(true)
 			}
 		})
 	}
@@ -150,37 +134,27 @@ func (p *Proposer) enforce(ctx context.Context, c change) (done func() error) {
 		defer cancel()
 		defer stop()
 		wait.Wait()
-		if len(uncertain) == 0 {
+		if !uncertain.Load() {
 			return nil
 		}
-		if ctx.Err() != nil {
-			return errcode.New(errcode.RequestTimedOut,
-				"the change is committed, but not all brokers have confirmed it yet; repeat the request: %w", ctx.Err())
-		}
-		slices.Sort(uncertain)
 		return errcode.New(errcode.RequestTimedOut,
-			"the change is committed, but may not be in force on broker %s, which did not confirm it and runs an older "+
-				"release that cannot be fenced; start, upgrade or remove that broker, then repeat the request",
-			strings.Join(uncertain, ", ")).With("unconfirmed_brokers", uncertain)
+			"the change is committed, but not all brokers have confirmed it yet; repeat the request: %w", ctx.Err())
 	}
 }
 
 // enforceAt reports whether a broker has applied a change, or its grants from before the change have expired.
 func (p *Proposer) enforceAt(ctx context.Context, b *metadata.Broker, c change) bool {
-	id, fences, patience := raft.ServerID(b.ID), holdsLease(b), oldReleaseWait
-	if fences {
-		patience = lease.Expiry
-	}
-	wait, cancel := context.WithTimeout(ctx, patience)
+	id := raft.ServerID(b.ID)
+	wait, cancel := context.WithTimeout(ctx, lease.Expiry)
 	defer cancel()
 	for retries := remote.LeaderBackoff(); wait.Err() == nil; retries.Wait(wait.Done()) {
 		// A call to a broker that hangs takes longer than finding out that its lease has expired.
-		if (!fences || p.Fresh.Leaders.Reachable(id)) && p.Fresh.ask(wait, id, c) == nil {
+		if p.Fresh.Leaders.Reachable(id) && p.Fresh.ask(wait, id, c) == nil {
 			return true
 		}
-		if fences && p.Renewals.expired(wait, id, c.Version) {
+		if p.Renewals.expired(wait, id, c.Version) {
 			return true
 		}
 	}
-	return fences && ctx.Err() == nil
+	return ctx.Err() == nil
 }

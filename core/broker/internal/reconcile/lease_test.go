@@ -85,36 +85,18 @@ func TestBrokerWithoutMetadataIsFenced(t *testing.T) {
 	})
 }
 
-// TestChangeWithABrokerThatIsDown: it succeeds if that broker is certainly fenced, and not if its release has no lease.
+// TestChangeWithABrokerThatIsDown: it succeeds once that broker is certainly fenced.
 func TestChangeWithABrokerThatIsDown(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow; make test-full runs it")
 	}
 	t.Parallel()
-	for name, knows := range map[string]int{"current": metadata.KnownVersion, "older": metadata.SecurityVersion} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			b := brokertest.StartMember(t, nil)
-			brokertest.MakeTopic(t, b, "orders", 1)
-			spec := api.PipelineSpec{Stages: []api.Stage{brokertest.Commands(t, b)}}
-			down := brokertest.StartMember(t, b)
-			brokertest.CloseBroker(t, down)
-			m := b.Parts.Meta.Image().Broker(string(down.Parts.ID))
-			if _, err := b.Admit(t.Context(), api.BrokerSpec{
-				ID: m.ID, Directory: m.Incarnation, HTTP: m.HTTP, Peer: m.Peer, Knows: knows,
-			}); err != nil {
-				t.Fatal(err)
-			}
-			_, _, err := b.SetPipeline(t.Context(), "orders", spec, nil)
-			if knows < metadata.OperationsVersion {
-				e := brokertest.WantCode(t, "a broker without a lease is down", err, errcode.RequestTimedOut)
-				if !strings.Contains(e.Detail, "older release") {
-					t.Errorf("the error does not name the cause: %v", e)
-				}
-			} else if err != nil {
-				t.Error(err)
-			}
-		})
+	b := brokertest.StartMember(t, nil)
+	brokertest.MakeTopic(t, b, "orders", 1)
+	spec := api.PipelineSpec{Stages: []api.Stage{brokertest.Commands(t, b)}}
+	brokertest.CloseBroker(t, brokertest.StartMember(t, b))
+	if _, _, err := b.SetPipeline(t.Context(), "orders", spec, nil); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -213,11 +213,6 @@ func (r *Reconciler) AwaitLoaded(ctx context.Context, s Subject) error {
 	return r.loads.await(ctx, func(of Subject, l *load) bool { return of == s && l.pending() })
 }
 
-// AwaitAllLoaded is AwaitLoaded for everything that is loading.
-func (r *Reconciler) AwaitAllLoaded(ctx context.Context) error {
-	return r.loads.await(ctx, func(_ Subject, l *load) bool { return l.pending() })
-}
-
 // RetryLoads makes another attempt at the pipelines that could not be loaded, and waits for the outcome.
 func (r *Reconciler) RetryLoads(ctx context.Context) error {
 	retrying := func(_ Subject, l *load) bool { return l.retried && l.pending() }

@@ -53,7 +53,6 @@ type Opener struct {
 	OnLeader  func(leads bool) // a partition begins to take writes here, or ends
 	Rolled    chan struct{}    // gets an element when some partition sealed a segment; holds one
 
-	AllReadVersion5 func() bool // see partition.Options
 	// Rejoin, if set, is called before a replica joins an existing group. After an error, opening is retried.
 	Rejoin func(ctx context.Context, id catalog.ReplicaID, at *catalog.Place) error
 }
@@ -135,7 +134,7 @@ func (o *Opener) openReady(ctx context.Context, s *catalog.TopicState, number in
 		Stable: o.Stable.Group(group), Transport: o.Transport, Recycler: o.Recycler, Segments: o.Segments,
 		Journal: o.Journal, Config: partitionConfig(s.Config, s.Meta), Logger: o.Logger,
 		Observer: o.Observer.Log(s.Name, number), OnRoll: o.onRoll, Ended: o.Ended, Appends: o.Appends, OnLeadership: o.OnLeader, Timing: patient, CatchUp: o.CatchUp,
-		AllReadVersion5: o.AllReadVersion5, Remote: o.Tier.Partition(uint64(s.ID), number),
+		Remote: o.Tier.Partition(uint64(s.ID), number),
 	})
 	if err != nil || s.Places[number].Others != nil {
 		return p, err

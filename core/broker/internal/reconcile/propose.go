@@ -5,7 +5,6 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
@@ -14,7 +13,6 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/raftstore/log"
-	"github.com/wasmill/wasmill/wasm/abi"
 )
 
 // Proposer changes the metadata.
@@ -89,16 +87,16 @@ func (p *Proposer) Spread(ctx context.Context, c metadata.Command) (metadata.Res
 // Propose changes the metadata where the broker has nothing to do for it. Right after a start it waits until that can
 // be done.
 func (p *Proposer) Propose(ctx context.Context, c metadata.Command) (metadata.Result, error) {
+	if _, registers := c.(metadata.RegisterBroker); !registers { // the floor is raised once all brokers have registered
+		if err := p.Meta.Format().CheckFloor(); err != nil {
+			return metadata.Result{}, err
+		}
+	}
 	if err := cmp.Or(p.Layout.wait(ctx, c), p.room(c)); err != nil {
 		return metadata.Result{}, err
 	}
 	if p.Refuse != nil {
 		if err := p.Refuse(ctx, c); err != nil {
-			return metadata.Result{}, err
-		}
-	}
-	if p.endsRoutes(c) {
-		if _, err := p.AgreeUnlessHeld(ctx, metadata.FlowVersion); err != nil {
 			return metadata.Result{}, err
 		}
 	}
@@ -115,17 +113,6 @@ func (p *Proposer) Propose(ctx context.Context, c metadata.Command) (metadata.Re
 		request.LogCall(ctx, p.Logger, "change timed out and may have taken effect", "command", metadata.Kind(c))
 	}
 	return r, err
-}
-
-// endsRoutes reports whether a command removes a route that the current format version would forget.
-func (p *Proposer) endsRoutes(c metadata.Command) bool {
-	image := p.Meta.Image()
-	_, deletesTopic := c.(metadata.DeleteTopic)
-	if s := subjectOf(c); image.AgreedVersion() >= metadata.FlowVersion || !deletesTopic && (s.Name == "" || s.Place != abi.PlaceWrite) {
-		return false
-	}
-	next, _, err := metadata.Apply(image, metadata.Entry{At: time.Now(), Command: c})
-	return err == nil && metadata.History{Image: image}.EndedRoutes(next) != nil
 }
 
 // room refuses a command that the disk has no room for, or that needs more open files than there may be.
@@ -229,27 +216,4 @@ func (p *Proposer) HaltDerivation(ctx context.Context, c metadata.HaltDerivation
 func (p *Proposer) NoteRoutes(ctx context.Context, c metadata.NoteRoutes) error {
 	_, err := p.Propose(ctx, c)
 	return err
-}
-
-// AgreeIfKnown reports whether a cluster version is agreed. It proposes the version once all brokers know it.
-func (p *Proposer) AgreeIfKnown(ctx context.Context, version int) bool {
-	if p.Meta.Image().AgreedVersion() >= version {
-		return true
-	}
-	ctx, cancel := context.WithTimeout(ctx, request.LookupWait)
-	defer cancel()
-	agreed, _ := p.AgreeUnlessHeld(ctx, version) // the next call retries
-	return agreed
-}
-
-// AgreeUnlessHeld is AgreeIfKnown for a caller that may do without the version only if a hold or an older broker rules it out.
-func (p *Proposer) AgreeUnlessHeld(ctx context.Context, version int) (agreed bool, _ error) {
-	if agreed = p.Meta.Image().AgreedVersion() >= version; agreed || !p.Meta.Format().Permits(version) {
-		return agreed, nil
-	}
-	_, err := p.Propose(ctx, metadata.AgreeVersion{Version: version})
-	if errcode.Is(err, errcode.UnsupportedVersion) {
-		return false, nil
-	}
-	return err == nil, err
 }

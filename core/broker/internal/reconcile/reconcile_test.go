@@ -15,9 +15,11 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
+	"github.com/wasmill/wasmill/wasm/abi"
 )
 
 // TestPipelineThatCannotBeLoaded damages a module between two starts: the broker serves the rest, lets
@@ -75,7 +77,7 @@ func TestPipelineThatCannotBeLoaded(t *testing.T) {
 		t.Fatal(err)
 	}
 	brokertest.MakeTopic(t, b, "another", 1) // any change of the metadata makes the broker try again
-	if err := b.Parts.Reconciler.AwaitAllLoaded(t.Context()); err != nil {
+	if err := b.Parts.Reconciler.AwaitLoaded(t.Context(), reconcile.Subject{Place: abi.PlaceWrite, Name: "checked"}); err != nil {
 		t.Fatal(err)
 	}
 	brokertest.Produce(t, b, "checked", 0, "drop", "keep too")

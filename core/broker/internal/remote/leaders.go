@@ -61,8 +61,7 @@ type Question struct {
 	// Repeatable says that nothing is done twice if the request is made again when its answer was lost.
 	Repeatable bool
 	Wait       time.Duration // that the leader may take longer than usual
-	// ForClient passes on the context's principal and adds the fuel that the leader uses to the context's meter. It needs
-	// peerapi.OnBehalfVersion.
+	// ForClient passes on the context's principal and adds the fuel that the leader uses to the context's meter.
 	ForClient bool
 	// Guard, unless nil, is checked before each attempt of Ask.
 	Guard partition.Guard

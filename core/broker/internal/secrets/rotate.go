@@ -51,8 +51,7 @@ func (s *Service) Run(ctx context.Context) {
 // isSettled reports whether all secrets have the key, and all brokers are known to have it. That knowledge lets Put use
 // the key while a broker is down.
 func (s *Service) isSettled(image *metadata.Image, keyID string) bool {
-	return image.AgreedVersion() >= metadata.CustodyVersion &&
-		!slices.ContainsFunc(image.Access().Secrets(), func(secret *metadata.Secret) bool { return secret.KeyID != keyID }) &&
+	return !slices.ContainsFunc(image.Access().Secrets(), func(secret *metadata.Secret) bool { return secret.KeyID != keyID }) &&
 		!slices.ContainsFunc(s.Fresh.Others(), func(id raft.ServerID) bool { return !slices.Contains(s.lastKeysOf(id), keyID) })
 }
 
@@ -61,12 +60,10 @@ func (s *Service) isSettled(image *metadata.Image, keyID string) bool {
 func (s *Service) reencrypt(ctx context.Context) error {
 	v := s.survey(ctx)
 	target, _ := v.targetKey()
-	if target == "" || !s.Changes.AgreeIfKnown(ctx, metadata.CustodyVersion) {
+	if target == "" {
 		return nil // Describe gives the reason
 	}
 	var damaged error
-	// The image is read after the agreement. An earlier change of a secret does not raise its revision, and so could be
-	// overwritten with the previous value.
 	for _, secret := range s.Meta.Image().Access().Secrets() {
 		reader := v.brokers[0]
 		if secret.KeyID != "" {

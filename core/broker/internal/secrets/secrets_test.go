@@ -121,8 +121,8 @@ func TestRollingRestartsEncryptAndRotate(t *testing.T) {
 	c := start(t, 3)
 	first := c.set(0, "token", value, "")
 	c.await(3, api.EncryptionOff, "")
-	if len(c.filesWith(value)) == 0 || c.brokers[0].Parts.Meta.Image().AgreedVersion() >= metadata.CustodyVersion {
-		t.Fatal("without a key, the secret is not on the disk or the format version was raised")
+	if len(c.filesWith(value)) == 0 {
+		t.Fatal("without a key, the secret is not on the disk")
 	}
 
 	c.restart(0, oldKey)
@@ -227,27 +227,4 @@ func TestFrozenSecretWhoseKeyMayBeLost(t *testing.T) {
 		}
 		return strings.Contains(err.Error(), "broker 3 does not respond")
 	})
-}
-
-func TestOlderBrokerPreventsEncryption(t *testing.T) {
-	c := start(t, 3)
-	brokertest.CloseBroker(t, c.brokers[2])
-	c.set(0, "token", "one", "")
-	meta := c.brokers[0].Parts.Meta
-	b := meta.Image().Broker("3")
-	older := metadata.RegisterBroker{ID: b.ID, Incarnation: b.Incarnation, Peer: b.Peer, HTTP: b.HTTP, Knows: metadata.TierVersion}
-	replicatest.Await(t, "broker 3 is registered as an older release", func() bool {
-		_, err := meta.Propose(t.Context(), older)
-		if err != nil && !errcode.From(err).Retriable() {
-			t.Fatal(err)
-		}
-		return err == nil
-	})
-	c.restart(0, oldKey)
-	c.restart(1, oldKey)
-	c.await(2, api.EncryptionPending, "broker 3 does not support format version 14")
-	c.refuse(0, "v", errcode.UnsupportedVersion, "upgrade it")
-	if version := c.brokers[0].Parts.Meta.Image().AgreedVersion(); version >= metadata.CustodyVersion || c.stored("token").Value != "one" {
-		t.Errorf("the format version is %d, and the secret %+v", version, *c.stored("token"))
-	}
 }

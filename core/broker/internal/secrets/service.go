@@ -57,7 +57,7 @@ func (s *Service) Put(ctx context.Context, name, value string) (_ *api.Secret, c
 	return &api.Secret{Name: name, UpdatedAt: result.At, KeyID: keyID}, result.Created, nil
 }
 
-// prepare validates a secret, selects its key and ensures the format version.
+// prepare validates a secret and selects its key.
 func (s *Service) prepare(ctx context.Context, v survey, name, value string) (keyID string, err error) {
 	plain := metadata.Entry{At: time.Now(), Command: metadata.PutSecret{Name: name, Value: value}}
 	if _, _, err := metadata.Apply(metadata.NewImage(), plain); err != nil { // a ciphertext cannot be validated
@@ -65,9 +65,6 @@ func (s *Service) prepare(ctx context.Context, v survey, name, value string) (ke
 	}
 	if keyID, err = s.commonKey(v); err == nil {
 		err = s.Fresh.Refresh(ctx)
-	}
-	if err == nil && !s.Changes.AgreeIfKnown(ctx, metadata.CustodyVersion) {
-		err = errcode.New(errcode.UnsupportedVersion, "cannot encrypt the secret: %s", needsVersion(s.Meta.Image()))
 	}
 	return keyID, err
 }

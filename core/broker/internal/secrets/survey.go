@@ -35,7 +35,6 @@ func (s *Service) Answer(context.Context, raft.ServerID, []byte) ([]byte, error)
 
 // survey is the secrets of a cluster and the keys of its brokers.
 type survey struct {
-	image   *metadata.Image
 	secrets []*metadata.Secret
 	brokers []raft.ServerID           // those that responded, sorted; includes this one
 	reports map[raft.ServerID]*report // of brokers
@@ -43,8 +42,8 @@ type survey struct {
 }
 
 func (s *Service) survey(ctx context.Context) survey {
-	v := survey{image: s.Meta.Image(), reports: map[raft.ServerID]*report{}}
-	v.secrets, v.reports[s.ID] = v.image.Access().Secrets(), s.report()
+	v := survey{reports: map[raft.ServerID]*report{}}
+	v.secrets, v.reports[s.ID] = s.Meta.Image().Access().Secrets(), s.report()
 	if s.Peers != nil {
 		for id, r := range remote.AskAll[report](ctx, s.Peers, s.Fresh.Others(), remote.ServiceSecretKeys, nil) {
 			if r == nil {
@@ -132,26 +131,13 @@ func (v survey) targetKey() (keyID, reason string) {
 	return keyID, ""
 }
 
-func (v survey) isOld(id raft.ServerID) bool {
-	b := v.image.Broker(string(id))
-	return b != nil && b.Knows < metadata.CustodyVersion
-}
-
 // silence says why a broker has not reported its keys.
 func (v survey) silence(id raft.ServerID) string {
-	if v.isOld(id) {
-		return fmt.Sprintf("broker %s does not support format version %d; upgrade it", id, metadata.CustodyVersion)
-	}
 	return fmt.Sprintf("broker %s does not respond, so its keys are unknown; start or remove it", id)
 }
 
 func noKey(id raft.ServerID) string {
 	return fmt.Sprintf("broker %s has no key; restart it with --secret-key-file or WASMILL_SECRET_KEY", id)
-}
-
-func needsVersion(image *metadata.Image) string {
-	return fmt.Sprintf("encryption needs format version %d, and the cluster has version %d; upgrade all brokers and, "+
-		"if the version is held, run 'wasmill cluster finalize'", metadata.CustodyVersion, image.AgreedVersion())
 }
 
 // commonKey returns the first of this broker's keys that all brokers have.
@@ -175,9 +161,6 @@ func (s *Service) commonKey(v survey) (string, error) {
 		}
 	}
 	for _, id := range v.silent {
-		if v.isOld(id) {
-			return refuse(errcode.UnsupportedVersion, v.silence(id))
-		}
 		// A broker that is down needs the keys in use when it returns, whatever it had before.
 		if !retain(slices.Concat(s.lastKeysOf(id), keysInUse(v.secrets))) {
 			return refuse(errcode.NotLeaderOrFollower, v.silence(id))
@@ -222,9 +205,6 @@ func (v survey) count(matches func(*metadata.Secret) bool) (n int) {
 
 // unfinished says why a data directory may still hold a secret that is not encrypted with the target key, or returns "".
 func (v survey) unfinished(target string) string {
-	if v.image.AgreedVersion() < metadata.CustodyVersion {
-		return needsVersion(v.image)
-	}
 	for _, id := range keysInUse(v.secrets) {
 		if v.isLost(id) {
 			return fmt.Sprintf("no broker has key %s; add it, or set its secrets again if it is lost", id)

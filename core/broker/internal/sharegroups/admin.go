@@ -170,13 +170,6 @@ func (g *Stopped) Forget(ctx context.Context, topic string) error {
 
 // DeleteGroup deletes a group of any kind. The queues of a share group go first, so that a retry finds what is left.
 func (s *Service) DeleteGroup(ctx context.Context, group string) error {
-	if s.groups.Meta.Image().AgreedVersion() < metadata.MaintenanceVersion {
-		// This broker may be behind. Unlike inspect, Describe does not need the metadata leader.
-		v, err := s.groups.Describe(ctx, group)
-		if err != nil || v.Kind != consumergroup.Share {
-			return s.groups.DeleteGroup(ctx, group)
-		}
-	}
 	g, err := s.Stopped(ctx, group, false)
 	if errcode.Is(err, errcode.GroupIDNotFound) || errcode.Is(err, errcode.InvalidGroupID) {
 		return s.groups.DeleteGroup(ctx, group)

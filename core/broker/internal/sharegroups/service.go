@@ -14,7 +14,6 @@ import (
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/coordination/shareconfig"
-	"github.com/wasmill/wasmill/core/metadata"
 )
 
 const (
@@ -48,31 +47,16 @@ func New(groups *coordination.Groups, queues *coordination.Queues) *Service {
 	return &Service{groups: groups, queues: coordination.NewShareQueues(queues), known: map[string]*knownGroup{}}
 }
 
-// ask has a request carried out by the group's coordinator. It raises the format version, because an older coordinator
-// would take a share group for a consumer group.
+// ask has a request carried out by the group's coordinator.
 func (s *Service) ask(ctx context.Context, r *coordinator.Request) (*coordinator.Answer, error) {
 	if err := coordination.CheckGroupID(r.Group); err != nil {
 		return nil, err
 	}
-	if s.groups.Meta.Image().AgreedVersion() < metadata.MaintenanceVersion {
-		if _, err := s.groups.Changes.Propose(ctx, metadata.AgreeVersion{Version: metadata.MaintenanceVersion}); err != nil {
-			return nil, err
-		}
-	}
 	return s.groups.ServeKafka(ctx, r)
 }
 
-// inspect describes any group without its members. A missing one has no kind. It does not raise the format version.
+// inspect describes any group without its members. A missing one has no kind.
 func (s *Service) inspect(ctx context.Context, group string) (*coordinator.View, error) {
-	agreed := func() bool { return s.groups.Meta.Image().AgreedVersion() >= metadata.MaintenanceVersion }
-	if !agreed() {
-		if err := s.groups.Fresh.Refresh(ctx); err != nil {
-			return nil, err
-		}
-		if !agreed() {
-			return &coordinator.View{Name: group}, coordination.CheckGroupID(group)
-		}
-	}
 	answer, err := s.ask(ctx, &coordinator.Request{Do: coordinator.Inspect, Group: group})
 	if err != nil {
 		return nil, err

@@ -12,7 +12,7 @@ import (
 func TestEveryDestinationHasADriver(t *testing.T) {
 	variants := settings.Variants(settings.Fields(reflect.TypeFor[api.SinkSpec]()))
 	for _, v := range variants {
-		if drivers[v.Key].Driver == nil {
+		if drivers[v.Key] == nil {
 			t.Errorf("%s has no driver", v.Key)
 		}
 	}

@@ -322,19 +322,3 @@ func TestOnlyReadersSeeTheResponse(t *testing.T) {
 		})
 	}
 }
-
-func TestOlderFormatRefusesSkipsAndResponseRules(t *testing.T) {
-	w := start(t, func(o *broker.Options) { o.HoldFormatVersion = 17 })
-	w.failBad(http.StatusBadRequest)
-	w.produce("in", "BAD")
-	w.put(w.spec())
-	w.awaitState(api.ConnectorHalted, "offset 0")
-	w.wantError(w.skip(0, 0), errcode.UnsupportedVersion, "upgrade")
-	for _, to := range []api.HTTPDestination{
-		{URL: "?a=b"}, {Format: api.SinkFormatNDJSON}, {MaxAttempts: 2}, {AcceptIf: "value.ok == true"}, {RetryStatuses: []string{"400"}},
-	} {
-		spec := w.letterSpec()
-		to.URL, spec.HTTP = w.URL+to.URL, &to
-		w.wantError(w.tryPut(w.admin, spec), errcode.UnsupportedVersion, "upgrade")
-	}
-}

@@ -1,6 +1,7 @@
 package sinks_test
 
 import (
+	"bytes"
 	"fmt"
 	"net/http"
 	"strings"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
+	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/schema/registry"
@@ -81,22 +83,15 @@ func TestKafkaRefusesATopicThatRequiresSchemas(t *testing.T) {
 }
 
 func TestKafkaSinkOfAnOlderFormat(t *testing.T) {
-	w := start(t, func(o *broker.Options) { o.HoldFormatVersion = metadata.ServicesVersion - 1 })
+	w := start(t)
 	_, spec := w.remote()
 	w.put(spec)
-	w.secret("key", "the secret key")
-	w.pause(true)
-	for _, to := range []api.KafkaDestination{
-		{IgnoreSchemas: true}, {Compression: "lz4"}, {KeepPartitions: true}, {SchemaRegistry: &api.SchemaRegistry{URL: w.URL}},
-		{Connection: api.KafkaConnection{SASL: &api.KafkaSASL{
-			Mechanism: api.SASLAWSMSKIAM, AWS: &api.KafkaAWS{AccessKeyID: "id", SecretKeySecret: "key"},
-		}}},
-	} {
-		to.Topic, to.Connection.Brokers = "out", spec.Kafka.Connection.Brokers
-		w.wantError(w.tryPut(w.admin, api.SinkSpec{Topic: "in", Kafka: &to}), errcode.UnsupportedVersion, "upgrade")
-	}
-	must(broker.Operations{Broker: w.Broker.Broker}.Finalize(w.admin))(t)
-	w.pause(false)
+	brokertest.CloseBroker(t, w.Broker)
+	brokertest.EditStored(t, w.options.DataDir, func(image *metadata.Image) {
+		stored := metadata.Connectors{Image: image}.List()[0]
+		stored.Setup = bytes.Replace(stored.Setup, []byte(`,"checks_schemas":true`), nil, 1)
+	})
+	w.open(w.options)
 	wantValues(t, w.describe().Warnings)
 	w.registerString("in-value")
 	w.produce("in", withSchema)

@@ -205,18 +205,3 @@ func TestAStalledKafkaRequestFreesItsSlot(t *testing.T) {
 	recovered.Store(true)
 	w.awaitCounts(api.SinkCounts{Delivered: 6})
 }
-
-func TestOlderFormatRefusesRequestSettings(t *testing.T) {
-	w := start(t, func(o *broker.Options) { o.HoldFormatVersion = 18 })
-	w.secret("client", "the-client-secret")
-	for _, to := range []api.HTTPDestination{
-		{URL: "?partition_key=b"}, {Method: http.MethodPut}, {Path: "/{key}"}, {RateLimit: "1/s"},
-		{OAuth: &api.OAuth2{ClientID: "id", ClientSecret: "client", TokenURL: w.URL}},
-	} {
-		to.URL = w.URL + to.URL
-		w.wantError(w.tryPut(w.admin, api.SinkSpec{Topic: "in", HTTP: &to}), errcode.UnsupportedVersion, "version 19")
-	}
-	spec := w.spec()
-	spec.BatchSize = 1001
-	w.wantError(w.tryPut(w.admin, spec), errcode.UnsupportedVersion, "version 19")
-}

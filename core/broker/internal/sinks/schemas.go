@@ -17,12 +17,6 @@ import (
 // registryWait bounds the delay that an unavailable registry adds to a description.
 const registryWait = time.Second
 
-// checksSchemas returns setup.ChecksSchemas for a new sink. A sink may halt at a schema id only if the cluster accepts the
-// settings that resolve the halt.
-func (s *Service) checksSchemas() bool {
-	return s.Changes.Meta.Format().Permits(metadata.ServicesVersion)
-}
-
 // subjectsOf returns sink.Env.Subjects.
 func (s *Service) subjectsOf(in *connectors.Instance, topic *metadata.Topic) func() sink.TopicSubjects {
 	return func() sink.TopicSubjects {

@@ -24,7 +24,7 @@ func TestOnlyAResumeAcknowledgesSkippedRecords(t *testing.T) {
 		return metadata.PutConnector{Kind: "sink", Name: "s", Spec: []byte(spec)}
 	}
 	before, after := skipped.Add(-time.Minute), skipped.Add(time.Minute)
-	reported(before, metadata.AgreeVersion{Version: metadata.FlowVersion})
+	reported(before, metadata.AgreeVersion{Version: metadata.FloorVersion})
 	if !reported(before, put(`{}`)) || !reported(after, put(`{"a":1}`)) || !reported(after, put(`{"a":2}`)) {
 		t.Error("a new version has ended the problem")
 	}

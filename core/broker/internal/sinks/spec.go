@@ -77,7 +77,7 @@ func (s *Service) Verify(ctx context.Context, in *connectors.Instance, spec api.
 	}
 	start, err := setupOf(in.Connector)
 	if err != nil { // a new sink has none
-		start = setup{Subject: topic.Config.ValueSubject, ChecksSchemas: s.checksSchemas()}
+		start = setup{Subject: topic.Config.ValueSubject, ChecksSchemas: true}
 	}
 	d, driverErr := driverOf(spec)
 	env, envErr := s.envOf(ctx, in, spec, topic.Meta, start)
@@ -85,10 +85,7 @@ func (s *Service) Verify(ctx context.Context, in *connectors.Instance, spec api.
 	if err := cmp.Or(driverErr, envErr, oldErr); err != nil {
 		return err
 	}
-	if err := d.Verify(ctx, env, old); err != nil {
-		return err
-	}
-	return s.agree(ctx, d, spec)
+	return d.Verify(ctx, env, old)
 }
 
 // storedSpec returns nil for a new sink.

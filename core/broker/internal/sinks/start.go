@@ -54,7 +54,7 @@ func (s *Service) Setup(ctx context.Context, in *connectors.Instance, spec api.S
 	if err := s.awaitCopy(ctx, topic.Meta, start); err != nil {
 		return nil, err
 	}
-	result := setup{Topic: topic.ID, Offsets: make([]int64, len(topic.Places)), ChecksSchemas: s.checksSchemas()}
+	result := setup{Topic: topic.ID, Offsets: make([]int64, len(topic.Places)), ChecksSchemas: true}
 	if d, _ := driverOf(spec); d.writesTable() {
 		result.Subject = topic.Config.ValueSubject
 	}

@@ -19,8 +19,6 @@ type Kind struct {
 	Counts *Counts
 	// MaxBodyBytes is the largest webhook that this broker can receive.
 	MaxBodyBytes int
-	// Agree reports whether the cluster has a format version, which it raises if it can.
-	Agree func(ctx context.Context, version int) bool
 }
 
 // Prepare implements connectors.Kind. Every setting can be changed.
@@ -28,22 +26,10 @@ func (Kind) Prepare(spec api.SourceSpec, _ *api.SourceSpec) (api.SourceSpec, err
 	return webhook.Prepare(spec)
 }
 
-// Verify refuses secrets that the scheme cannot use, a body limit that this broker cannot meet, and settings that an
-// older broker of the cluster cannot use.
-func (k Kind) Verify(ctx context.Context, in *connectors.Instance, spec api.SourceSpec) error {
+// Verify refuses secrets that the scheme cannot use, and a body limit that this broker cannot meet.
+func (k Kind) Verify(_ context.Context, in *connectors.Instance, spec api.SourceSpec) error {
 	_, err := webhook.NewEndpoint(spec, in.Secrets)
-	if err = cmp.Or(err, k.checkBodyLimit(spec)); err != nil {
-		return err
-	}
-	if setting := webhook.NewerSetting(spec, in.Secrets); setting != "" && !k.Agree(ctx, metadata.ServicesVersion) {
-		return errcode.New(errcode.UnsupportedVersion,
-			"%s needs format version %d; upgrade all brokers and finalize the upgrade, then retry", setting, metadata.ServicesVersion)
-	}
-	if !webhook.NeedsPathSyntax(spec) || k.Agree(ctx, metadata.FlowVersion) {
-		return nil
-	}
-	return errcode.New(errcode.UnsupportedVersion,
-		"this field path needs format version %d; separate plain names with dots, or upgrade all brokers and finalize the upgrade", metadata.FlowVersion)
+	return cmp.Or(err, k.checkBodyLimit(spec))
 }
 
 func (k Kind) checkBodyLimit(spec api.SourceSpec) error {

@@ -270,7 +270,7 @@ func TestAnUnforeseenRouteToATablePausesItsDerivation(t *testing.T) {
 
 func TestAnOlderDerivationPausesOnlyForARouteThatItHasNotUsed(t *testing.T) {
 	dir := t.TempDir()
-	s := start(t, broker.Options{DataDir: dir, HoldFormatVersion: metadata.FlowVersion - 1}, 2)
+	s := start(t, broker.Options{DataDir: dir}, 2)
 	for _, name := range []string{"used", "unused", "rest", "derived"} {
 		brokertest.MakeTopic(t, s.Broker, name, 2)
 	}
@@ -280,6 +280,11 @@ func TestAnOlderDerivationPausesOnlyForARouteThatItHasNotUsed(t *testing.T) {
 	s.putAt("used", 1, 1, "rows", "1")
 	replicatest.Await(t, "the row is stored", func() bool { return len(brokertest.ReadAll(t, s.Broker, "rows", 2)) == 1 })
 	brokertest.CloseBroker(t, s.Broker)
+	brokertest.EditStored(t, dir, func(image *metadata.Image) {
+		for _, d := range image.Derivations() {
+			d.Routed, d.RoutesNoted = nil, false
+		}
+	})
 	s.Broker = brokertest.Start(t, broker.Options{DataDir: dir, TableCacheBytes: 32 << 20})
 	s.derive("probes", "derived", s.stage)
 	s.probe("a")

@@ -32,7 +32,7 @@ func (l Log) Fetch(
 			Topic: topic.Name, Partition: int32(number), Offset: offset, MaxBytes: max(fetchBytes/len(offsets), minPartitionBytes),
 		}
 	}
-	resp, err := l.Positions.Reader.FetchUncounted(ctx, fetch.WithEpochs(req, l.Positions.EpochsEnabled(ctx)))
+	resp, err := l.Positions.Reader.FetchUncounted(ctx, fetch.WithEpochs(req))
 	if err != nil {
 		return err
 	}

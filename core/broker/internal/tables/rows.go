@@ -120,9 +120,6 @@ func (r *Rows) table(ctx context.Context, name string) (*metadata.Topic, error) 
 		topic = image.Topic(view.Topic)
 	}
 	switch {
-	case !r.Positions.Changes.Meta.Format().Permits(metadata.TableVersion): // an older leader would misreport the end of its log
-		return nil, errcode.New(errcode.UnsupportedVersion,
-			"reading a row needs format version %d; upgrade all brokers, and finalize the cluster", metadata.TableVersion)
 	case topic == nil:
 		return nil, errcode.New(errcode.UnknownTopicOrPartition, "there is no topic or view %q", name)
 	case strings.HasPrefix(topic.Name, "__"):
@@ -171,7 +168,7 @@ func (r *Rows) checkSize(ctx context.Context, image *metadata.Image, name string
 func (r *Rows) fetch(ctx context.Context, name string, topic *metadata.Topic, at lookup.Location) (*Row, error) {
 	reader := r.Positions.Reader
 	req := fetch.FetchRequest{Partitions: []fetch.FetchPartition{{Topic: name, Partition: at.Partition, Offset: at.Offset, MaxBytes: 1}}}
-	resp, err := reader.FetchUncounted(ctx, fetch.WithEpochs(req, r.Positions.EpochsEnabled(ctx)))
+	resp, err := reader.FetchUncounted(ctx, fetch.WithEpochs(req))
 	if err != nil {
 		return nil, err
 	}

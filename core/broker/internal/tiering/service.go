@@ -143,7 +143,7 @@ func (s *Service) topicCollector() func(context.Context, tier.Cluster) (bool, er
 	var adopted int
 	return func(ctx context.Context, cluster tier.Cluster) (bool, error) {
 		image := s.Image()
-		if image.AgreedVersion() < metadata.TierVersion || time.Since(ranAt) < s.Delay/4 {
+		if time.Since(ranAt) < s.Delay/4 {
 			return false, nil
 		}
 		if ranAt = time.Now(); seen != nil && !c.Pending() && !deletedSince(seen, image) && adopted == len(cluster.Adopted) {

@@ -107,9 +107,6 @@ func (q *query) register() ([]statelog.Record, error) {
 				q.Subject, strings.Join(reasons, "; "), levels.of(q.s, q.Subject))
 		}
 	}
-	if err := q.checkUnits(s.Schema); err != nil {
-		return nil, err
-	}
 	records, size := []statelog.Record{v.record()}, 0
 	if !exists {
 		stored, size = s.stored, s.stored.size()
@@ -122,34 +119,6 @@ func (q *query) register() ([]statelog.Record, error) {
 	v.Definition = stored.served()
 	q.answer.Versions = []Version{v}
 	return records, q.s.admit(len(records), size)
-}
-
-// unitChange interrupts a registration whose time must be stored.
-type unitChange struct{ field string }
-
-func (u unitChange) Error() string {
-	return fmt.Sprintf("the time unit of field %.200q changes", u.field)
-}
-
-func (q *query) checkUnits(compiled *schema.Schema) error {
-	if !q.mayUpgrade || q.nowMS != 0 || !compiled.HasTimes() {
-		return nil
-	}
-	used := q.meter.Used()
-	for _, v := range slices.Backward(q.s.subjects[q.Subject]) {
-		q.meter.Rewind(used) // the previous version is garbage
-		old, err := q.compile(q.s.schemas[v.ID])
-		if err != nil {
-			return err
-		}
-		if field := compiled.ChangedUnit(old); field != "" {
-			return unitChange{field}
-		}
-		if err := q.ctx.Err(); err != nil {
-			return timedOut(err)
-		}
-	}
-	return nil
 }
 
 func (q *query) imports() bool { return q.Import || modes.of(q.s, q.Subject) == importing }

@@ -18,10 +18,8 @@ type query struct {
 	answer Answer
 	// recoveries is the result of Registry.Recoveries, for a change.
 	recoveries int
-	// nowMS is the time of a change, or 0 if it must not be stored.
+	// nowMS is the time of a change.
 	nowMS int64
-	// mayUpgrade makes a registration without nowMS fail with unitChange, if it changes a time unit.
-	mayUpgrade bool
 }
 
 var reads = map[Op]func(*query) error{

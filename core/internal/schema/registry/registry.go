@@ -28,12 +28,6 @@ type Registry struct {
 	Recoveries func() int
 	// Memory bounds compilations and compatibility checks. Nil means no limit. Set it before the first request.
 	Memory *admission.Schemas
-	// Upgraded, unless nil, reports whether all brokers respect leases and keep the Lifetime of a version. Set it before
-	// the first request.
-	Upgraded func() bool
-	// Upgrade, unless nil, makes Upgraded true before a version that changes a time unit is registered. Stages could not tell
-	// otherwise whether they were configured for it. Set it before the first request.
-	Upgrade func(ctx context.Context, field string) error
 
 	leases    leases
 	log       *statelog.Log[*change]
@@ -74,9 +68,7 @@ func (r *Registry) carryOut(waiting []*change, write func([]statelog.Record) err
 		if c.s = r.state.Load(); r.Recoveries != nil {
 			c.recoveries = r.Recoveries()
 		}
-		if r.upgraded() {
-			c.nowMS = time.Now().UnixMilli()
-		}
+		c.nowMS = time.Now().UnixMilli()
 		records, err := c.evaluate(r.Memory)
 		if c.err = err; err != nil {
 			continue
@@ -92,7 +84,7 @@ func (r *Registry) carryOut(waiting []*change, write func([]statelog.Record) err
 			}
 			return err
 		}
-		if next != c.s && r.Upgraded != nil { // another broker may know of the upgrade, and have granted a lease
+		if next != c.s {
 			err = r.leases.exclude(store)
 		} else {
 			err = store()
@@ -104,22 +96,6 @@ func (r *Registry) carryOut(waiting []*change, write func([]statelog.Record) err
 	return nil
 }
 
-// submit repeats a change after the upgrade that it needs.
-func (r *Registry) submit(c *change) error {
-	c.mayUpgrade = r.Upgrade != nil
-	var unit unitChange
-	if err := r.log.Submit(c); err != nil || !errors.As(c.err, &unit) {
-		return err
-	}
-	if c.err = r.Upgrade(c.ctx, unit.field); c.err != nil {
-		return nil
-	}
-	c.mayUpgrade = false
-	return r.log.Submit(c)
-}
-
-func (r *Registry) upgraded() bool { return r.Upgraded != nil && r.Upgraded() }
-
 // Serve carries out a request. A read sees every change that was acknowledged before it.
 func (r *Registry) Serve(ctx context.Context, request *Request) (*Answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, maxCheckTime)
@@ -129,7 +105,7 @@ func (r *Registry) Serve(ctx context.Context, request *Request) (*Answer, error)
 		return c.finish(err)
 	}
 	if request.Op.Changes() {
-		if err := r.submit(c); err != nil {
+		if err := r.log.Submit(c); err != nil {
 			return nil, err
 		}
 		if err := r.log.Confirm(); err != nil && (c.err != nil || c.s == r.state.Load()) {
@@ -151,7 +127,7 @@ func (r *Registry) Serve(ctx context.Context, request *Request) (*Answer, error)
 	_, err := c.evaluate(r.Memory)
 	answer, err := c.finish(err)
 	if err == nil && request.TakesLease() {
-		answer.Leased = r.upgraded() && r.leases.grant()
+		answer.Leased = r.leases.grant()
 	}
 	return answer, err
 }

@@ -2,7 +2,6 @@ package serde
 
 import (
 	"context"
-	"fmt"
 	"testing"
 	"testing/synctest"
 
@@ -19,9 +18,9 @@ type leasingRegistry struct {
 	asked  int
 }
 
-func newLeasingRegistry(leases bool) *leasingRegistry {
+func newLeasingRegistry() *leasingRegistry {
 	r := new(leasingRegistry)
-	r.elect(leases)
+	r.elect()
 	r.cache.Ask = func(ctx context.Context, request *registry.Request) (*registry.Answer, error) {
 		r.asked++
 		return r.leader.Serve(ctx, request)
@@ -29,9 +28,8 @@ func newLeasingRegistry(leases bool) *leasingRegistry {
 	return r
 }
 
-func (r *leasingRegistry) elect(leases bool) {
+func (r *leasingRegistry) elect() {
 	r.leader = registry.New(r.log.Elect())
-	r.leader.Upgraded = func() bool { return leases }
 }
 
 func (r *leasingRegistry) register(t testing.TB, field string) {
@@ -45,7 +43,7 @@ func (r *leasingRegistry) register(t testing.TB, field string) {
 func TestLeasedVersionsAreNeverOutdated(t *testing.T) {
 	for _, failsOver := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			r := newLeasingRegistry(true)
+			r := newLeasingRegistry()
 			s := r.cache.Begin(t.Context())
 			defer s.Close()
 			expect := func(versions, requests int) {
@@ -57,7 +55,7 @@ func TestLeasedVersionsAreNeverOutdated(t *testing.T) {
 			expect(0, 1)
 			expect(0, 1)
 			if failsOver {
-				r.elect(true)
+				r.elect()
 			}
 			r.register(t, "a")
 			expect(1, 2)
@@ -70,18 +68,14 @@ func TestLeasedVersionsAreNeverOutdated(t *testing.T) {
 // BenchmarkUpstreamCheck measures what a batch costs a stage behind a step that makes plain JSON. The registry is in the
 // process, so each request would also need a round trip to a majority in a cluster.
 func BenchmarkUpstreamCheck(b *testing.B) {
-	for _, leases := range []bool{false, true} {
-		b.Run(fmt.Sprint("leases=", leases), func(b *testing.B) {
-			r, origins := newLeasingRegistry(leases), []Origin{{Subject: "s"}}
-			mail, _ := schema.ParsePath("mail")
-			codecs := r.cache.PlainCodecs(Stage{Paths: []schema.Path{mail},
-				Upstream: func(context.Context, []schema.Path) ([]Origin, error) { return origins, nil }})
-			for b.Loop() {
-				if codecs(b.Context()) != nil {
-					b.Fatal("no field is renamed")
-				}
-			}
-			b.ReportMetric(float64(r.asked)/float64(b.N), "requests/op")
-		})
+	r, origins := newLeasingRegistry(), []Origin{{Subject: "s"}}
+	mail, _ := schema.ParsePath("mail")
+	codecs := r.cache.PlainCodecs(Stage{Paths: []schema.Path{mail},
+		Upstream: func(context.Context, []schema.Path) ([]Origin, error) { return origins, nil }})
+	for b.Loop() {
+		if codecs(b.Context()) != nil {
+			b.Fatal("no field is renamed")
+		}
 	}
+	b.ReportMetric(float64(r.asked)/float64(b.N), "requests/op")
 }

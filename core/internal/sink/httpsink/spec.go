@@ -89,42 +89,6 @@ func parseRate(text string) (time.Duration, error) {
 	return rateUnits[unit] / time.Duration(n), nil
 }
 
-// ServicesSetting names a setting of a sink that brokers before format version 19 do not know, or returns "".
-func ServicesSetting(spec api.SinkSpec) string {
-	switch d := spec.HTTP; {
-	case d == nil:
-	case d.Method != "":
-		return "http.method"
-	case d.Path != "":
-		return "http.path"
-	case d.RateLimit != "":
-		return "http.rate_limit"
-	case d.OAuth != nil:
-		return "http.oauth"
-	case outbound.HasDataKey(d.URL):
-		return "a parameter such as partition_key in http.url"
-	}
-	return ""
-}
-
-// NewerSetting names a setting of a sink that brokers before format version 18 do not know, or returns "".
-func NewerSetting(spec api.SinkSpec) string {
-	switch d := spec.HTTP; {
-	case d == nil:
-	case strings.Contains(d.URL, "?"):
-		return "a query in http.url"
-	case d.Format == api.SinkFormatNDJSON || d.Format == api.SinkFormatArray:
-		return "the format " + string(d.Format)
-	case d.MaxAttempts > 0:
-		return "http.max_attempts"
-	case d.AcceptIf != "":
-		return "http.accept_if"
-	case len(d.AcceptStatuses)+len(d.RetryStatuses)+len(d.RefuseStatuses) > 0:
-		return "a list of status codes"
-	}
-	return ""
-}
-
 func checkHeaders(d *api.HTTPDestination) error {
 	names := slices.Concat(slices.Sorted(maps.Keys(d.Headers)), slices.Sorted(maps.Keys(d.SecretHeaders)))
 	if len(names) > maxHeaders {

@@ -9,7 +9,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/objectstore"
 )
 
-func TestNewerSettingsAreCheckedAndGated(t *testing.T) {
+func TestAccessSettingsAreChecked(t *testing.T) {
 	const glue, role = `"sigv4":{"service":"glue","region":"eu-west-1"}`, `"storage":{"broker_identity":true}`
 	for _, tt := range []struct{ settings, problem string }{
 		{`"keep_snapshots":1`, ""},
@@ -31,9 +31,6 @@ func TestNewerSettingsAreCheckedAndGated(t *testing.T) {
 		check(t, json.Unmarshal([]byte(`{"iceberg":{"catalog":"http://127.0.0.1","table":"a.b",`+tt.settings+`}}`), &spec))
 		if err := (Driver{}).Prepare(&spec); (err == nil) != (tt.problem == "") || err != nil && !strings.Contains(err.Error(), tt.problem) {
 			t.Errorf("%+v: %v", tt, err)
-		}
-		if NewerSetting(spec) == "" {
-			t.Errorf("%s needs no new format version", tt.settings)
 		}
 	}
 }

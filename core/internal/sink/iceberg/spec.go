@@ -1,7 +1,6 @@
 package iceberg
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"unicode"
@@ -48,22 +47,4 @@ func checkURL(setting, text string) error {
 		return invalid("storage.endpoint must have no path; the catalog provides the bucket")
 	}
 	return nil
-}
-
-// NewerSetting names a setting of a sink that brokers before format version 19 do not know, or returns "".
-func NewerSetting(spec api.SinkSpec) string {
-	d := cmp.Or(spec.Iceberg, new(api.IcebergDestination))
-	switch storage := cmp.Or(d.Storage, new(api.IcebergStorage)); {
-	case d.KeepSnapshots != 0 || d.SnapshotRetentionMS != 0:
-		return "snapshot expiry"
-	case d.SigV4 != nil:
-		return "iceberg.sigv4"
-	case d.Headers != nil:
-		return "a catalog header"
-	case storage.BrokerIdentity:
-		return "iceberg.storage.broker_identity"
-	case storage.Encryption != "":
-		return "iceberg.storage.encryption"
-	}
-	return ""
 }

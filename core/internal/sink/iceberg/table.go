@@ -29,8 +29,6 @@ type Table struct {
 	catalog *catalog.Client
 	storage storage
 	state   *catalog.Table // as last loaded
-
-	agreeNotes func(context.Context) (bool, error) // sink.Env.AgreeColumnNotes
 }
 
 // NewTable checks the values of the secrets. It makes no connection. The spec has its defaults, and its Columns are set.
@@ -45,7 +43,7 @@ func NewTable(spec api.SinkSpec, env sink.Env) (*Table, error) {
 	}
 	levels := strings.Split(d.Table, ".")
 	t := &Table{
-		spec: d, format: d.Columns == api.IcebergColumnsSchema, agreeNotes: env.AgreeColumnNotes,
+		spec: d, format: d.Columns == api.IcebergColumnsSchema,
 		storage: storage{settings: settings, identity: identity, sigV4: d.SigV4, dialer: dialer, tls: config, timeout: timeout},
 		catalog: &catalog.Client{
 			HTTP: dialer.HTTPClient(outbound.HTTPOptions{Connections: 2, Timeout: timeout, TLS: config}), URL: d.Catalog,
@@ -96,7 +94,7 @@ func (t *Table) Probe(ctx context.Context, values *schema.DataType) error {
 }
 
 func (t *Table) checkColumns(values *schema.DataType) error {
-	s, err := t.shapeOf(icebergo.NewSchema(0, t.evolution(values, false).Fields...))
+	s, err := t.shapeOf(icebergo.NewSchema(0, t.evolution(values).Fields...))
 	if err != nil || t.format == rows.Typed && values == nil { // then only the records tell their types
 		return err
 	}
@@ -149,10 +147,10 @@ func (t *Table) loadOrCreate(ctx context.Context) error {
 }
 
 // evolution returns the table's columns with those for a type, which may be nil.
-func (t *Table) evolution(values *schema.DataType, legacy bool) *rows.Evolution {
+func (t *Table) evolution(values *schema.DataType) *rows.Evolution {
 	columns, noted := rows.NoteRenames(t.state.Schema(), t.state.Schemas, t.format)
 	e := rows.Evolve(columns, t.state.LastColumnID, t.format)
-	e.Empty, e.Legacy, e.Changed = t.state.Current() == nil, legacy, e.Changed || noted
+	e.Empty, e.Changed = t.state.Current() == nil, e.Changed || noted
 	if values != nil {
 		e.Add(values)
 	}
@@ -163,14 +161,7 @@ func (t *Table) evolution(values *schema.DataType, legacy bool) *rows.Evolution 
 func (t *Table) evolve(ctx context.Context, values *schema.DataType) (*shape, error) {
 	const attempts = 10
 	for attempt := 1; ; attempt++ {
-		e := t.evolution(values, false)
-		if e.Changed && values != nil {
-			if agreed, err := t.agreeNotes(ctx); err != nil {
-				return nil, err
-			} else if !agreed {
-				e = t.evolution(values, true)
-			}
-		}
+		e := t.evolution(values)
 		if !e.Changed {
 			return t.shapeOf(t.state.Schema())
 		}

@@ -30,20 +30,3 @@ func prepare(spec *api.SinkSpec) error {
 	}
 	return cmp.Or(outbound.CheckKafka(to.Connection), outbound.CheckRegistry(to.SchemaRegistry))
 }
-
-// NewerSetting names a setting that brokers before format version 19 do not know, or returns "".
-func NewerSetting(spec api.SinkSpec) string {
-	switch to := spec.Kafka; {
-	case to == nil:
-		return ""
-	case to.SchemaRegistry != nil:
-		return "kafka.schema_registry"
-	case to.IgnoreSchemas:
-		return "kafka.ignore_schemas"
-	case to.Compression != "":
-		return "kafka.compression"
-	case to.KeepPartitions:
-		return "kafka.keep_partitions"
-	}
-	return outbound.NewerKafkaSetting(spec.Kafka.Connection)
-}

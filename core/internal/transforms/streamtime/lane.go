@@ -38,7 +38,7 @@ func NewLane() Lane { return Lane{Source: Unknown, Output: Unknown} }
 const (
 	laneBytes = 2*8 + 1
 
-	// A lane that has read records and has neither clock flag has ProducerClock. Both need metadata.DefaultsVersion.
+	// A lane that has read records and has neither clock flag has ProducerClock. Both need format version 21.
 	flagShifted     = 1
 	flagBrokerClock = 2
 	flagNoClock     = 4

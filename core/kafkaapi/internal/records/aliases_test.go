@@ -11,7 +11,6 @@ import (
 	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/schema/registry"
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/kafkatest"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 )
@@ -141,23 +140,4 @@ func TestAPromotedTopicWithTwoTimeUnitsCanBeTakenAsItIs(t *testing.T) {
 	_, _, err = b.PutDerivation(t.Context(), "as-is", api.DerivationSpec{Topic: "plain", Output: "as-is", Stages: stages}, nil)
 	kafkatest.Must(t, err)
 	b.want("as-is", `"at":3`)
-}
-
-func TestAHeldClusterRefusesAChangedTimeUnitIfItHasStages(t *testing.T) {
-	t.Parallel()
-	hold := func(o *broker.Options) { o.HoldFormatVersion = metadata.FlowVersion - 1 }
-	s := &linkSite{Node: kafkatest.Start(t, kafkatest.Options{Brokers: 1, Change: hold}).Nodes[0], t: t}
-	accept := func(topic, field string) {
-		t.Helper()
-		_, err := s.register(topic, field)
-		kafkatest.Must(t, err)
-	}
-	accept("unread", timeIn("millis"))
-	accept("unread", timeIn("micros"))
-	s.toJSON()
-	accept("raw", timeIn("millis"))
-	accept("raw", timeIn("millis")+`,"doc":"when"`)
-	if _, err := s.register("raw", timeIn("micros")); err == nil || !strings.Contains(err.Error(), "cluster finalize") {
-		t.Errorf("another unit: %v", err)
-	}
 }

@@ -255,7 +255,6 @@ func (s *linkSite) routeUnordered() {
 	s.put("in", 1, 1, 0, linkMinute, 2*linkMinute)
 }
 
-// Each source is a new cluster, in which nothing has raised the format version.
 func TestAWindowCountsRoutedRecords(t *testing.T) {
 	t.Parallel()
 	count := func(s *linkSite) {

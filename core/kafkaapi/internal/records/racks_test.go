@@ -17,7 +17,6 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/kafkaapi"
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/kafkatest"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/raftstore/peer/peertest"
@@ -377,14 +376,6 @@ func TestOnlyFollowersWithTheListenerAreChosen(t *testing.T) {
 	z.await(z.leader.Dial(), q, to(z.follower))
 	own := z.leader.Options.KafkaListeners[fmt.Sprint("only-", idOf(z.leader))]
 	z.await(kafkatest.Dial(t, own), q, "0:k0", to(z.follower))
-}
-
-func TestNoFollowerIsChosenDuringAnUpgrade(t *testing.T) {
-	z := startZoned(t, kafkatest.Options{Change: func(o *broker.Options) { o.HoldFormatVersion = metadata.ServicesVersion }})
-	q := fetchNear(z.follower, "orders", 0)
-	replicatest.Await(t, "the follower is ready", func() bool { return z.follower.Ready() == nil })
-	z.await(z.follower.Dial(), q, "0:k0")
-	z.await(z.leader.Dial(), q, "0:k0", to(z.follower))
 }
 
 func TestFollowerFetchingCanBeTurnedOff(t *testing.T) {

@@ -14,7 +14,6 @@ import (
 	"github.com/wasmill/wasmill/core/dispatch"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/kafkatest"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 )
@@ -220,20 +219,6 @@ func TestKindsOfGroupsStayApart(t *testing.T) {
 	f.want("a share consumer in a consumer group", m.heartbeat("jobs").ErrorCode, kerr.GroupIDNotFound)
 	f.want("seek in a consumer group", f.seek(0, 0), kerr.GroupIDNotFound)
 	f.want("delete a consumer group", f.delete(), nil)
-}
-
-func TestOlderFormatIsRefused(t *testing.T) {
-	t.Parallel()
-	c := kafkatest.Start(t, kafkatest.Options{Change: func(o *broker.Options) { o.HoldFormatVersion = metadata.MaintenanceVersion - 1 }})
-	c.CreateTopic("jobs", 1)
-	f := &fixture{Cluster: c, t: t, node: c.Nodes[0], group: "g"}
-	f.want("join", (&member{fixture: f, conn: f.node.Dial(), name: "ann"}).heartbeat("jobs").ErrorCode, kerr.UnsupportedVersion)
-	f.want("seek", f.seek(0, 0), kerr.UnsupportedVersion)
-	err := broker.NewGroupService(f.node.Broker).Shares().Configure(f.Admin(), "g", changeOf("share.delivery.count.limit=2"))
-	if !errcode.Is(err, errcode.UnsupportedVersion) {
-		t.Errorf("configure: %v", err)
-	}
-	f.wantListed("")
 }
 
 func TestPermissions(t *testing.T) {

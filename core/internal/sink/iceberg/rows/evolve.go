@@ -23,8 +23,6 @@ type Evolution struct {
 
 	// Empty means that the table has no rows.
 	Empty bool
-	// Legacy limits Add to what brokers before format version 18 understand: no notes, and their column names and types.
-	Legacy bool
 
 	format Format
 	leaves int
@@ -82,7 +80,7 @@ func rowType(t *schema.DataType) string {
 }
 
 func (e *Evolution) annotate(c *iceberg.NestedField, n note) {
-	if comment := n.writeTo(c.Doc); comment != c.Doc && !e.Legacy {
+	if comment := n.writeTo(c.Doc); comment != c.Doc {
 		c.Doc, e.Changed = comment, true
 	}
 }
@@ -177,12 +175,6 @@ func (e *Evolution) create(t *schema.DataType) iceberg.Type {
 	default:
 	}
 	e.leaves++
-	switch {
-	case e.Legacy && t.Integer != schema.KindAny:
-		return primitives[t.Integer]
-	case e.Legacy && t.Kind == schema.KindTime:
-		return iceberg.TimeType{}
-	}
 	if t.Kind == schema.KindDecimal && t.Precision <= maxDecimalDigits {
 		return iceberg.DecimalTypeOf(t.Precision, t.Scale)
 	}

@@ -336,27 +336,22 @@ func TestNumericColumnKeepsItsTimeUnit(t *testing.T) {
 		runWith(t, func(e *Evolution, _ int) { e.Empty = true })
 }
 
-// The last write of each story follows the upgrade.
-func TestLegacyColumnsNeedNoNotes(t *testing.T) {
+// Each story begins with the columns that a sink below format version 18 has created.
+func TestColumnsWithoutNotesKeepTheirValues(t *testing.T) {
 	const mail, email = `{"name":"mail","type":"string"}`, `{"name":"email","type":"string"}`
-	twice := func(w write) []write { return []write{w, w} }
-	a, ab := avro(1, "a"), avro(1, "a", 1, "b")
+	column := func(name string, typ iceberg.Type) []iceberg.NestedField {
+		return []iceberg.NestedField{{ID: 1, Name: name, Type: typ}}
+	}
+	text, a := iceberg.StringType{}, avro(1, "a")
 	for _, s := range []story{
-		{nil, typesOfC(`{"type":"int","logicalType":"time-millis"}`), twice(write{0, avro(5), "c=5000"})},
-		{nil, typesOfC(`{"type":"long","connect.name":"io.debezium.time.Timestamp"}`), twice(write{0, avro(5), "c=5"})},
-		{nil, typesOfC(`["string","long"]`), twice(write{0, avro(0, 1, "a"), `c="a`})},
-		{nil, []string{`{"name":"_deleted","type":"string"}`}, twice(write{0, a, "_deleted=a"})},
-		{nil, []string{mail, `{"name":"email","aliases":["mail"],"type":"string"}`, mail + "," + email}, []write{
-			{0, a, "mail=a"}, {1, a, "mail=a"}, {2, ab, `mail=b wasmill_extra={"/mail":"a"}`}, {2, ab, "mail=b mail_=a"},
+		{column("c", iceberg.TimeType{}), typesOfC(`{"type":"int","logicalType":"time-millis"}`), []write{{0, avro(5), "c=5000"}}},
+		{column("c", iceberg.Int64Type{}), typesOfC(`{"type":"long","connect.name":"io.debezium.time.Timestamp"}`), []write{{0, avro(5), "c=5"}}},
+		{column("c", text), typesOfC(`["string","long"]`), []write{{0, avro(0, 1, "a"), `c="a`}}},
+		{column("_deleted", text), []string{`{"name":"_deleted","type":"string"}`}, []write{{0, a, "_deleted=a"}}},
+		{column("mail", text), []string{mail, `{"name":"email","aliases":["mail"],"type":"string"}`, mail + "," + email}, []write{
+			{2, avro(1, "a", 1, "b"), "mail=b mail_=a"},
 		}},
 	} {
-		s.runWith(t, func(e *Evolution, write int) {
-			e.Legacy = write < len(s.writes)-1
-			for _, c := range e.Fields {
-				if e.Legacy && c.Doc != "" {
-					t.Errorf("column %s has the comment %s", c.Name, c.Doc)
-				}
-			}
-		})
+		s.run(t)
 	}
 }

@@ -149,10 +149,8 @@ func (e *Evolution) newColumnName(f field, columns []iceberg.NestedField, siblin
 	switch at := indexOf(f.Name); {
 	case strings.Contains(f.Name, "."), at >= 0 && columns[at].Name != f.Name:
 		return ""
-	case at < 0 && (!f.reserved || e.Legacy && !strings.HasPrefix(f.Name, Typed.Column(""))):
+	case at < 0 && !f.reserved:
 		return f.Name
-	case e.Legacy: // only a note could tie another name to the field
-		return ""
 	}
 	name := f.Name + escape
 	for indexOf(name) >= 0 || slices.ContainsFunc(siblings, func(other field) bool { return strings.EqualFold(other.Name, name) }) {

@@ -33,10 +33,16 @@ func renamed(columns []iceberg.NestedField, edit string) (result []iceberg.Neste
 }
 
 // withRenames makes the edits before the second write. The catalog keeps only the latest schema after that write.
-func (s story) withRenames(t *testing.T, legacy bool, edits string) {
+func (s story) withRenames(t *testing.T, withoutNotes bool, edits string) {
 	var schemas []*iceberg.Schema
 	s.runWith(t, func(e *Evolution, write int) {
 		store := func() { schemas = append(schemas, iceberg.NewSchema(len(schemas), e.Fields...)) }
+		if withoutNotes && write == 1 && edits != "" {
+			e.Fields, schemas = slices.Clone(e.Fields), nil
+			for i := range e.Fields {
+				e.Fields[i].Doc = ""
+			}
+		}
 		if write > 1 {
 			schemas = nil
 		}
@@ -49,7 +55,6 @@ func (s story) withRenames(t *testing.T, legacy bool, edits string) {
 			edits = ""
 		}
 		e.Fields, e.Changed = NoteRenames(schemas[len(schemas)-1], schemas, Typed)
-		e.Legacy = legacy && write == 0
 	})
 }
 
