@@ -85,9 +85,10 @@ func testSigV4(f *fixture) {
 	})
 	token := filepath.Join(f.t.TempDir(), "token")
 	check(f.t, os.WriteFile(token, []byte("jwt"), 0o600))
-	f.startWithIdentity("AWS_WEB_IDENTITY_TOKEN_FILE="+token, "AWS_ENDPOINT_URL_STS="+f.respondWith(`<Response><AssumeRoleWithWebIdentityResult>
+	f.startWithIdentity("AWS_WEB_IDENTITY_TOKEN_FILE="+token, "AWS_ENDPOINT_URL_STS="+f.respondWith(`
+		<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult>
 		<Credentials><AccessKeyId>role</AccessKeyId><SecretAccessKey>role-key</SecretAccessKey><SessionToken>`+session+`</SessionToken>
-		</Credentials></AssumeRoleWithWebIdentityResult></Response>`))
+		</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`))
 	f.secret("gateway", "gateway-key\n")
 	d := f.spec.Iceberg
 	d.Warehouse, d.SigV4 = warehouse, &api.IcebergSigV4{Service: "glue", Region: "eu-west-1"}

@@ -22,9 +22,18 @@ func check(t *testing.T, err error) {
 	}
 }
 
+// environment replaces the AWS variables of the process, because the library reads those.
 func environment(t *testing.T, variables map[string]string) func(string) string {
+	for _, entry := range os.Environ() {
+		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "AWS_") {
+			t.Setenv(name, "")
+		}
+	}
 	variables["HOME"], variables["AWS_EC2_METADATA_DISABLED"] = t.TempDir(), "true"
-	return func(name string) string { return variables[name] }
+	for name, value := range variables {
+		t.Setenv(name, value)
+	}
+	return os.Getenv
 }
 
 // issue serves STS and a container's agent. Its credentials have expired, so each call fetches new ones.
@@ -37,6 +46,9 @@ func issue(w http.ResponseWriter, r *http.Request) {
 		granted = `<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><AssumeRoleWithWebIdentityResult>
 			<Credentials><AccessKeyId>id</AccessKeyId><SecretAccessKey>key</SecretAccessKey><SessionToken>for %s</SessionToken>
 			<Expiration>2020-01-01T00:00:00Z</Expiration></Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`
+		if token == "rotated" { // as some token services do
+			granted = strings.Replace(granted, stsNamespace, "", 1)
+		}
 		refused = `<ErrorResponse><Error><Code>AccessDenied</Code><Message>%s is invalid</Message></Error></ErrorResponse>`
 	}
 	if token == "revoked" {
@@ -69,9 +81,62 @@ func TestWorkloadIdentityFollowsItsTokenFile(t *testing.T) {
 			}
 		}
 		check(t, os.WriteFile(file, []byte("revoked"), 0o600))
-		if _, err := p.Retrieve(t.Context()); err == nil || !strings.Contains(err.Error(), "403 AccessDenied [redacted] is invalid") {
+		want := map[bool]string{true: "[redacted] is invalid", false: "403 Forbidden"}[endpoint == "AWS_ENDPOINT_URL_STS"]
+		if _, err := p.Retrieve(t.Context()); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "revoked") {
 			t.Errorf("%s: %v", endpoint, err)
 		}
+	}
+}
+
+func TestContainerRoleUsesOnlyItsEndpoint(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(issue))
+	defer server.Close()
+	file := filepath.Join(t.TempDir(), "token")
+	check(t, os.WriteFile(file, []byte("in the file"), 0o600))
+	// The library appends a relative URI to the address of ECS. This one would make that URL invalid, so no request can reach it.
+	p, err := FromEnvironment(environment(t, map[string]string{
+		"AWS_CONTAINER_CREDENTIALS_FULL_URI": server.URL, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI": "/%zz",
+		"AWS_CONTAINER_AUTHORIZATION_TOKEN": "in the variable", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": file,
+	}), false)
+	check(t, err)
+	if got, err := p.Retrieve(t.Context()); got.SessionToken != "for in the file" {
+		t.Errorf("got %v, %v", got, err)
+	}
+}
+
+func TestInstanceRole(t *testing.T) {
+	routes := http.NewServeMux()
+	for pattern, body := range map[string]string{
+		"PUT /latest/api/token": "session", "GET /latest/meta-data/iam/security-credentials/{$}": "role",
+		"GET /latest/meta-data/iam/security-credentials/role": `{"Code":"Success","AccessKeyId":"id","SecretAccessKey":"key"}`,
+	} {
+		routes.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) })
+	}
+	server := httptest.NewServer(routes)
+	defer server.Close()
+	environment(t, map[string]string{})
+	if got, err := newInstanceRole(server.URL).Retrieve(t.Context()); got != (Credentials{AccessKeyID: "id", SecretAccessKey: "key"}) {
+		t.Errorf("got %v, %v", got, err)
+	}
+}
+
+func TestUnusableResponsesAreRefused(t *testing.T) {
+	for want, handler := range map[string]http.HandlerFunc{
+		"302 Found": func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/elsewhere", http.StatusFound) },
+		"no key":    func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") },
+		"EOF":       func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+		"too large": func(w http.ResponseWriter, r *http.Request) {
+			fmt.Fprint(w, strings.Repeat(" ", maxResponseBytes))
+			issue(w, r)
+		},
+	} {
+		server := httptest.NewServer(handler)
+		p, err := FromEnvironment(environment(t, map[string]string{"AWS_CONTAINER_CREDENTIALS_FULL_URI": server.URL + "/private"}), false)
+		check(t, err)
+		if _, err := p.Retrieve(t.Context()); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "private") {
+			t.Errorf("got %v, want %q", err, want)
+		}
+		server.Close()
 	}
 }
 
@@ -79,6 +144,7 @@ func TestIncompleteEnvironmentIsRefused(t *testing.T) {
 	for want, variables := range map[string]map[string]string{
 		"AWS_ENDPOINT_URL_STS":               {"AWS_WEB_IDENTITY_TOKEN_FILE": "token"},
 		"AWS_CONTAINER_CREDENTIALS_FULL_URI": {"AWS_CONTAINER_CREDENTIALS_FULL_URI": "127.0.0.1:1"},
+		"no S3 credentials":                  {"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI": "/role"},
 		"AWS_PROFILE":                        {"AWS_PROFILE": "missing", "AWS_CONTAINER_CREDENTIALS_FULL_URI": "http://127.0.0.1:1"},
 	} {
 		if _, err := FromEnvironment(environment(t, variables), false); err == nil || !strings.Contains(err.Error(), want) {

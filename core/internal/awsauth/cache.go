@@ -13,6 +13,7 @@ const (
 )
 
 // cache renews temporary credentials before they expire. While that fails, it returns the old ones until they expire.
+// The library's cache would return the failure.
 type cache struct {
 	fetch func(context.Context) (Credentials, error)
 

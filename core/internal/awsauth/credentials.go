@@ -53,7 +53,7 @@ func FromEnvironment(getenv func(string) string, onAWS bool) (Provider, error) {
 	case full != "":
 		return newContainerRole(getenv, full)
 	case onAWS && !strings.EqualFold(getenv("AWS_EC2_METADATA_DISABLED"), "true"):
-		return library{credentials.NewIAM("")}, nil
+		return newInstanceRole(credentials.DefaultIAMRoleEndpoint), nil
 	}
 	return nil, errors.New("no S3 credentials were found; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, " +
 		"or set AWS_PROFILE to a profile in ~/.aws/credentials")
