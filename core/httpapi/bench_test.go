@@ -17,7 +17,7 @@ import (
 
 // still is a broker that does nothing: what is measured is the way to it and back.
 type still struct {
-	Broker   // nil: only the methods below are called
+	*broker.Broker
 	produced broker.ProduceResult
 	fetched  []broker.FetchedPartition
 }
@@ -45,10 +45,12 @@ func benchBatch(b *testing.B) []byte {
 // connection runs requests over one in-memory connection.
 func connection(b *testing.B, request *fasthttp.Request) func() {
 	raw := benchBatch(b)
-	s, err := New(Options{}, &still{
+	opened := openBroker(b, broker.Options{})
+	s, err := newServer(Options{}, opened, routesThrough(&still{
+		Broker:   opened,
 		produced: broker.ProduceResult{Topic: "t", Partitions: []broker.ProducedPartition{{Partition: 3, BaseOffset: 123456, Count: 64}}},
 		fetched:  []broker.FetchedPartition{{Topic: "t", Partition: 3, Batches: raw, HighWatermark: 64, NextOffset: 64}},
-	})
+	}))
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -12,13 +12,16 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/broker"
+	"github.com/wasmill/wasmill/core/httpapi/internal/admin"
+	"github.com/wasmill/wasmill/core/httpapi/internal/records"
+	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
 // openBroker opens a real broker in a temporary directory. It is closed when the test ends, after its server.
 // All memory for requests must then be free.
-func openBroker(t *testing.T, o broker.Options) *broker.Broker {
+func openBroker(t testing.TB, o broker.Options) *broker.Broker {
 	t.Helper()
 	o.DataDir = t.TempDir()
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
@@ -35,6 +38,30 @@ func openBroker(t *testing.T, o broker.Options) *broker.Broker {
 		}
 	})
 	return b
+}
+
+type routeTable = func(Options, *broker.Broker) []*wire.Route
+
+// wrapper embeds a broker, and replaces some of its methods.
+type wrapper interface {
+	dataPath
+	admin.Readiness
+	admin.ModuleBroker
+}
+
+// routesThrough returns the route table in which produce, fetch, readiness and dry runs call w.
+func routesThrough(w wrapper) routeTable {
+	return func(o Options, b *broker.Broker) []*wire.Route {
+		all := routes(o, b)
+		for _, replacement := range append(recordRoutes(o, b, w, records.NewRenderer(record.NewBudget(o.Admission.Unpack))),
+			&wire.Route{Method: get, Pattern: "/readyz", Handle: admin.Operations{Broker: w}.Ready},
+			&wire.Route{Method: post, Pattern: "/v1/modules/{module}/dry-run", Handle: admin.Modules{Broker: w, Now: o.Now}.DryRun},
+		) {
+			at := slices.IndexFunc(all, func(r *wire.Route) bool { return r.Method == replacement.Method && r.Pattern == replacement.Pattern })
+			all[at].Handle = replacement.Handle
+		}
+		return all
+	}
 }
 
 // hookedBroker is a real broker whose produce and fetch calls can be delayed, failed or changed. A test sets the hooks

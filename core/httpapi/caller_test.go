@@ -29,7 +29,7 @@ func (contextRecorder) RequestFinished(context.Context, *Request) {}
 
 func TestEveryRouteCarriesItsCaller(t *testing.T) {
 	t.Parallel()
-	all := allRoutes()
+	all := allRoutes(t)
 	contexts := make(contextRecorder, len(all))
 	ts := serveRealWith(t, Options{Admission: admission.Default(), Observer: contexts})
 	parameter := regexp.MustCompile(`\{\w+\}`)
@@ -84,7 +84,7 @@ func TestPromoteRollbackAndResetAreAudited(t *testing.T) {
 
 // These routes get the cached context, for which wire.TestCallerOfProduceAndFetchIsNotAllocated counts allocations.
 func TestProduceAndFetchRoutesAreMarked(t *testing.T) {
-	for _, rt := range allRoutes() {
+	for _, rt := range allRoutes(t) {
 		hot := strings.HasSuffix(rt.Pattern, "/records") || strings.HasSuffix(rt.Pattern, "/fetch")
 		if hot && rt.Method != "DELETE" && !rt.Waits && !rt.Produces {
 			t.Errorf("%s %s neither waits nor produces", rt.Method, rt.Pattern)

@@ -193,7 +193,7 @@ func TestDocumentListsTheRoutes(t *testing.T) {
 		t.Fatal(err)
 	}
 	var served, described []string
-	for _, rt := range allRoutes() {
+	for _, rt := range allRoutes(t) {
 		served = append(served, rt.Method+" "+rt.Pattern)
 	}
 	for path, item := range doc.Paths.Map() {

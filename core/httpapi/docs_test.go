@@ -13,6 +13,7 @@ import (
 
 // TestDocumentsNameRealCalls: what the documents tell readers to call is there.
 func TestDocumentsNameRealCalls(t *testing.T) {
+	all := allRoutes(t)
 	files, err := filepath.Glob("../../docs/*.md")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("documents: %q, %v", files, err)
@@ -25,7 +26,7 @@ func TestDocumentsNameRealCalls(t *testing.T) {
 		}
 		for _, call := range calls.FindAllStringSubmatch(string(text), -1) {
 			there := func(r *wire.Route) bool { return r.Method == call[1] && fits(r.Pattern, call[2]) }
-			if !slices.ContainsFunc(allRoutes(), there) {
+			if !slices.ContainsFunc(all, there) {
 				t.Errorf("%s names %s, which the server does not answer", name, call[0])
 			}
 		}

@@ -72,8 +72,10 @@ const (
 	preflightSeconds = "600"
 )
 
-// allRoutes returns the route table. Its handlers have no broker.
-func allRoutes() []*wire.Route { return routes(Options{}.withDefaults(), nil) }
+func allRoutes(t *testing.T) []*wire.Route {
+	t.Helper()
+	return routes(Options{}.withDefaults(), openBroker(t, broker.Options{}))
+}
 
 // testTimeout is far beyond what any step of a test takes.
 const testTimeout = time.Minute
@@ -104,12 +106,12 @@ func serve(t *testing.T, o Options) *testServer {
 	if _, err := b.CreateTopic(t.Context(), api.TopicSpec{Name: "t", Partitions: 2, Config: config}); err != nil {
 		t.Fatal(err)
 	}
-	ts := serveBroker(t, o, b)
+	ts := serveRoutes(t, o, b.Broker, routesThrough(b))
 	ts.broker = b
 	return ts
 }
 
-// serveReal serves a broker without hooks and topics. Some routes work only with it.
+// serveReal serves a broker without hooks and topics.
 func serveReal(t *testing.T) *testServer {
 	t.Helper()
 	return serveRealWith(t, Options{Admission: admission.Default()})
@@ -122,7 +124,7 @@ func serveRealWith(t *testing.T, o Options) *testServer {
 
 // expectMemoryBack checks at the test's end, after all that is to be cleaned up later than this call, that nothing
 // of the memory for requests is held.
-func expectMemoryBack(t *testing.T, memory *admission.Controller) {
+func expectMemoryBack(t testing.TB, memory *admission.Controller) {
 	t.Cleanup(func() {
 		// A shutdown that has given up does not wait for its handlers.
 		late, tick := time.After(time.Minute), time.Tick(time.Millisecond)
@@ -147,10 +149,14 @@ func (ln announcingListener) Accept() (net.Conn, error) {
 	return ln.Listener.Accept()
 }
 
-// serveBroker starts a server over any broker.
-func serveBroker(t *testing.T, o Options, b Broker) *testServer {
+func serveBroker(t *testing.T, o Options, b *broker.Broker) *testServer {
 	t.Helper()
-	s, err := New(o, b)
+	return serveRoutes(t, o, b, routes)
+}
+
+func serveRoutes(t *testing.T, o Options, b *broker.Broker, routes routeTable) *testServer {
+	t.Helper()
+	s, err := newServer(o, b, routes)
 	if err != nil {
 		t.Fatal(err)
 	}

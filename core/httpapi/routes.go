@@ -34,24 +34,23 @@ const (
 )
 
 // routes is every call that the server answers. openapi.json lists the same ones.
-func routes(o Options, b Broker) []*wire.Route {
+func routes(o Options, b *broker.Broker) []*wire.Route {
 	renderer := records.NewRenderer(record.NewBudget(o.Admission.Unpack))
-	full, _ := b.(*broker.Broker) // some requests work only with this implementation
-	return currentOnRequest(full, slices.Concat(
-		recordRoutes(o, b, renderer), transactionRoutes(b), deadLetterRoutes(full), groupRoutes(b, renderer), queueRoutes(b),
-		topicRoutes(b), moduleRoutes(o, b), transformRoutes(b), stateRoutes(full), clusterRoutes(o, b), backupRoutes(full),
-		securityRoutes(b), schemaRoutes(full), rollbackRoutes(full), tableRoutes(full), connectorRoutes(full),
-		webhookRoutes(o, full), lifecycleRoutes(full), discardRoutes(full), deploymentRoutes(full), problemRoutes(full),
+	return currentOnRequest(b, slices.Concat(
+		recordRoutes(o, b, b, renderer), transactionRoutes(b), deadLetterRoutes(b), groupRoutes(b, renderer), queueRoutes(b),
+		topicRoutes(b), moduleRoutes(o, b), transformRoutes(b), stateRoutes(b), clusterRoutes(o, b), backupRoutes(b),
+		securityRoutes(b), schemaRoutes(b), rollbackRoutes(b), tableRoutes(b), connectorRoutes(b),
+		webhookRoutes(o, b), lifecycleRoutes(b), discardRoutes(b), deploymentRoutes(b), problemRoutes(b),
 	))
 }
 
 // headerMetadata has the value "current" in a request that must not be answered from outdated metadata.
 const headerMetadata = "Wasmill-Metadata"
 
-// currentOnRequest makes the routes that describe resources obey headerMetadata. b may be nil.
+// currentOnRequest makes the routes that describe resources obey headerMetadata.
 func currentOnRequest(b *broker.Broker, routes []*wire.Route) []*wire.Route {
 	for _, rt := range routes {
-		if b == nil || rt.Method != get || rt.Waits || rt.Always {
+		if rt.Method != get || rt.Waits || rt.Always {
 			continue
 		}
 		handle := rt.Handle
@@ -72,16 +71,6 @@ func currentOnRequest(b *broker.Broker, routes []*wire.Route) []*wire.Route {
 	return routes
 }
 
-// onlyIf makes routes respond with NOT_FOUND unless the broker supports them.
-func onlyIf(supported bool, routes []*wire.Route) []*wire.Route {
-	if !supported {
-		for _, rt := range routes {
-			rt.Handle = func(*wire.Call) error { return wire.Unsupported() }
-		}
-	}
-	return routes
-}
-
 // uncached forbids caches to store the responses of routes.
 func uncached(routes []*wire.Route) []*wire.Route {
 	for _, rt := range routes {
@@ -94,11 +83,15 @@ func uncached(routes []*wire.Route) []*wire.Route {
 	return routes
 }
 
-func recordRoutes(o Options, b Broker, renderer records.Renderer) []*wire.Route {
-	transactions, _ := b.(Transactions)
-	full, _ := b.(*broker.Broker)
-	producer := records.Producer{Broker: b, Transactions: transactions, Intake: broker.Intake{Broker: full}, Now: o.Now}
-	reader := &records.Reader{Broker: b, Renderer: renderer, Logger: o.Logger, Searches: full != nil}
+// dataPath is the part of the broker that tests wrap.
+type dataPath interface {
+	records.Writer
+	records.Source
+}
+
+func recordRoutes(o Options, b *broker.Broker, data dataPath, renderer records.Renderer) []*wire.Route {
+	producer := records.Producer{Broker: data, Transactions: b, Intake: broker.Intake{Broker: b}, Now: o.Now}
+	reader := &records.Reader{Broker: data, Renderer: renderer, Logger: o.Logger}
 	return []*wire.Route{
 		{Method: post, Pattern: topicPath + "/records", Handle: producer.Produce, Produces: true, Query: true},
 		{Method: get, Pattern: topicPath + "/records", Handle: reader.Topic, Waits: true, Query: true},
@@ -109,29 +102,28 @@ func recordRoutes(o Options, b Broker, renderer records.Renderer) []*wire.Route 
 	}
 }
 
-func transactionRoutes(b Broker) []*wire.Route {
+func transactionRoutes(b *broker.Broker) []*wire.Route {
 	const id = "/v1/transactions/{id}"
-	transactions, ok := b.(Transactions)
-	h := records.Transactions{Broker: transactions}
-	return onlyIf(ok, []*wire.Route{
+	h := records.Transactions{Broker: b}
+	return []*wire.Route{
 		{Method: post, Pattern: id + "/init", Handle: h.Init},
 		{Method: post, Pattern: id + "/commit", Handle: h.Commit},
 		{Method: post, Pattern: id + "/abort", Handle: h.Abort},
 		{Method: get, Pattern: "/v1/transactions", Handle: h.List},
 		{Method: get, Pattern: id, Handle: h.Get},
-	})
+	}
 }
 
 func deadLetterRoutes(b *broker.Broker) []*wire.Route {
 	const letters = partitionPath + "/dead-letters"
 	h := records.DeadLetters{Broker: b}
-	return onlyIf(b != nil, []*wire.Route{
+	return []*wire.Route{
 		{Method: get, Pattern: letters, Handle: h.List, Waits: true, Query: true},
 		{Method: post, Pattern: letters + "/replay", Handle: h.Replay, Produces: true},
-	})
+	}
 }
 
-func groupRoutes(b Broker, renderer records.Renderer) []*wire.Route {
+func groupRoutes(b *broker.Broker, renderer records.Renderer) []*wire.Route {
 	const group = "/v1/groups/{group}"
 	h := consumers.Groups{Broker: b, Renderer: renderer}
 	return []*wire.Route{
@@ -146,11 +138,10 @@ func groupRoutes(b Broker, renderer records.Renderer) []*wire.Route {
 	}
 }
 
-func queueRoutes(b Broker) []*wire.Route {
+func queueRoutes(b *broker.Broker) []*wire.Route {
 	const one = "/v1/queues/{queue}"
-	queues, ok := b.(Queues)
-	h := consumers.Queues{Broker: queues}
-	return onlyIf(ok, []*wire.Route{
+	h := consumers.Queues{Broker: b}
+	return []*wire.Route{
 		{Method: post, Pattern: one + "/receive", Handle: h.Receive, Waits: true},
 		{Method: post, Pattern: one + "/ack", Handle: h.Settle(queue.Ack)},
 		{Method: post, Pattern: one + "/nack", Handle: h.Settle(queue.Nack)},
@@ -161,10 +152,10 @@ func queueRoutes(b Broker) []*wire.Route {
 		{Method: put, Pattern: one, Handle: h.Put},
 		{Method: get, Pattern: one, Handle: h.Get},
 		{Method: del, Pattern: one, Handle: h.Delete},
-	})
+	}
 }
 
-func topicRoutes(b Broker) []*wire.Route {
+func topicRoutes(b *broker.Broker) []*wire.Route {
 	h := admin.Topics{Broker: b}
 	return []*wire.Route{
 		{Method: post, Pattern: "/v1/topics", Handle: h.Create},
@@ -175,7 +166,7 @@ func topicRoutes(b Broker) []*wire.Route {
 	}
 }
 
-func moduleRoutes(o Options, b Broker) []*wire.Route {
+func moduleRoutes(o Options, b *broker.Broker) []*wire.Route {
 	const module = "/v1/modules/{module}"
 	h := admin.Modules{Broker: b, Now: o.Now}
 	return []*wire.Route{
@@ -191,7 +182,7 @@ func moduleRoutes(o Options, b Broker) []*wire.Route {
 	}
 }
 
-func transformRoutes(b Broker) []*wire.Route {
+func transformRoutes(b *broker.Broker) []*wire.Route {
 	const pipeline, view, derivation = topicPath + "/pipeline", "/v1/views/{view}", "/v1/derivations/{derivation}"
 	h := admin.Transforms{Broker: b}
 	return []*wire.Route{
@@ -214,13 +205,13 @@ func transformRoutes(b Broker) []*wire.Route {
 
 func tableRoutes(b *broker.Broker) []*wire.Route {
 	h := admin.Tables{Broker: broker.Tables{Broker: b}}
-	return onlyIf(b != nil, []*wire.Route{
+	return []*wire.Route{
 		{Method: get, Pattern: "/v1/flow", Handle: admin.Flow{Broker: broker.Flow{Broker: b}}.Describe, Query: true},
 		{Method: get, Pattern: "/v1/topics/{topic}/copies", Handle: admin.Flow{Broker: broker.Flow{Broker: b}}.Copies, Query: true},
 		{Method: get, Pattern: "/v1/tables", Handle: h.List},
 		{Method: get, Pattern: "/v1/tables/{topic}", Handle: h.Describe},
 		{Method: get, Pattern: "/v1/tables/{topic}/row", Handle: records.Rows{Broker: broker.Tables{Broker: b}}.Get, Waits: true, Query: true},
-	})
+	}
 }
 
 func connectorRoutes(b *broker.Broker) []*wire.Route {
@@ -240,29 +231,25 @@ func connectorRoutes(b *broker.Broker) []*wire.Route {
 			{Method: del, Pattern: one, Handle: h.Delete},
 		}...)
 	}
-	return onlyIf(b != nil, all)
+	return all
 }
 
 func webhookRoutes(o Options, b *broker.Broker) []*wire.Route {
 	h := webhook.Receiver{Sources: broker.Sources{Broker: b}, Now: o.Now}
-	return onlyIf(b != nil, []*wire.Route{
+	return []*wire.Route{
 		{Method: post, Pattern: api.WebhookPath + "{source}", Handle: h.Receive, Public: true, Signed: true, Query: true},
-	})
+	}
 }
 
 func stateRoutes(b *broker.Broker) []*wire.Route {
-	var h admin.State
-	var clock admin.StreamTime
-	if b != nil {
-		h.Broker, clock.Broker = broker.StateOf(b), broker.StateOf(b)
-	}
-	return onlyIf(b != nil, []*wire.Route{
+	h, clock := admin.State{Broker: broker.StateOf(b)}, admin.StreamTime{Broker: broker.StateOf(b)}
+	return []*wire.Route{
 		{Method: get, Pattern: "/v1/derivations/{derivation}/state", Handle: h.Read, Query: true},
 		{Method: post, Pattern: "/v1/stream-time/advance", Handle: clock.Advance, Query: true},
-	})
+	}
 }
 
-func clusterRoutes(o Options, b Broker) []*wire.Route {
+func clusterRoutes(o Options, b *broker.Broker) []*wire.Route {
 	const one = "/v1/brokers/{broker}"
 	h := admin.Cluster{Broker: b}
 	operations := admin.Operations{Broker: b, Security: enforcedSecurity(b), Exporter: o.Metrics, History: o.Activity, Document: openAPI}
@@ -284,12 +271,12 @@ func clusterRoutes(o Options, b Broker) []*wire.Route {
 
 func problemRoutes(b *broker.Broker) []*wire.Route {
 	h := admin.Problems{Broker: broker.Problems{Broker: b}}
-	return onlyIf(b != nil, []*wire.Route{{Method: get, Pattern: "/v1/problems", Handle: h.List, Query: true}})
+	return []*wire.Route{{Method: get, Pattern: "/v1/problems", Handle: h.List, Query: true}}
 }
 
 func backupRoutes(b *broker.Broker) []*wire.Route {
 	h := admin.Backups{Broker: broker.NewBackups(b)}
-	return onlyIf(b != nil, uncached([]*wire.Route{
+	return uncached([]*wire.Route{
 		{Method: post, Pattern: "/v1/backup/sessions", Handle: h.Begin},
 		{Method: post, Pattern: "/v1/backup/sessions/{session}/renew", Handle: h.Renew},
 		{Method: del, Pattern: "/v1/backup/sessions/{session}", Handle: h.End},
@@ -299,45 +286,41 @@ func backupRoutes(b *broker.Broker) []*wire.Route {
 		{Method: post, Pattern: "/v1/backup/restores", Handle: h.BeginRestore},
 		{Method: post, Pattern: "/v1/backup/restores/{topic_id}/partitions/{partition}", Handle: h.Restore},
 		{Method: post, Pattern: "/v1/backup/restores/{topic_id}/finish", Handle: h.FinishRestore},
-	}))
+	})
 }
 
 func discardRoutes(b *broker.Broker) []*wire.Route {
 	h := admin.Discards{Broker: broker.Discards{Broker: b}}
-	return onlyIf(b != nil, []*wire.Route{
+	return []*wire.Route{
 		{Method: post, Pattern: topicPath + "/pipeline/acknowledge", Handle: h.AcknowledgePipeline},
 		{Method: post, Pattern: "/v1/views/{view}/acknowledge", Handle: h.AcknowledgeView},
 		{Method: post, Pattern: "/v1/views/{view}/skips", Handle: h.SkipInView},
-	})
+	}
 }
 
 func deploymentRoutes(b *broker.Broker) []*wire.Route {
 	const one = "/v1/deployments/{deployment}"
 	h := admin.Deployments{Broker: broker.Deployments{Broker: b}}
-	return onlyIf(b != nil, []*wire.Route{
+	return []*wire.Route{
 		{Method: get, Pattern: "/v1/deployments/latest", Handle: h.State},
 		{Method: post, Pattern: "/v1/deployments", Handle: h.Begin},
 		{Method: post, Pattern: one + "/renew", Handle: h.Renew},
 		{Method: post, Pattern: one + "/switch", Handle: h.Switch},
 		{Method: post, Pattern: one + "/end", Handle: h.End},
-	})
+	}
 }
 
 func lifecycleRoutes(b *broker.Broker) []*wire.Route {
 	h := admin.Lifecycle{Broker: broker.Operations{Broker: b}}
-	return onlyIf(b != nil, []*wire.Route{
+	return []*wire.Route{
 		{Method: post, Pattern: "/v1/cluster/finalize", Handle: h.Finalize},
 		{Method: post, Pattern: "/v1/cluster/take-over", Handle: h.TakeOver, Query: true},
-	})
+	}
 }
 
-func securityRoutes(b Broker) []*wire.Route {
-	var h security.Handlers
-	secured, ok := b.(securedBroker)
-	if ok {
-		h.Broker = secured.Security()
-	}
-	return onlyIf(ok, uncached([]*wire.Route{
+func securityRoutes(b *broker.Broker) []*wire.Route {
+	h := security.Handlers{Broker: b.Security()}
+	return uncached([]*wire.Route{
 		{Method: get, Pattern: "/v1/auth/whoami", Handle: h.WhoAmI},
 		{Method: post, Pattern: "/v1/auth/check", Handle: h.Check},
 		{Method: get, Pattern: "/v1/roles", Handle: h.ListRoles},
@@ -356,12 +339,12 @@ func securityRoutes(b Broker) []*wire.Route {
 		{Method: get, Pattern: "/v1/secrets", Handle: h.ListSecrets},
 		{Method: put, Pattern: "/v1/secrets/{secret}", Handle: h.PutSecret},
 		{Method: del, Pattern: "/v1/secrets/{secret}", Handle: h.DeleteSecret},
-	}))
+	})
 }
 
 func rollbackRoutes(b *broker.Broker) []*wire.Route {
 	h := admin.Rollbacks{Broker: broker.NewTopicAdmin(b)}
-	return onlyIf(b != nil, []*wire.Route{{Method: get, Pattern: topicPath + "/pipeline/rollback", Handle: h.Target, Query: true}})
+	return []*wire.Route{{Method: get, Pattern: topicPath + "/pipeline/rollback", Handle: h.Target, Query: true}}
 }
 
 // schemaRoutes is Confluent's Schema Registry API, and the requests that decode and encode values.
@@ -406,5 +389,5 @@ func schemaRoutes(b *broker.Broker) []*wire.Route {
 		on(put, "/mode"+scope, registry.SetMode, schemas.SettingAs("mode"))
 		on(del, "/mode"+scope, registry.DeleteMode, schemas.SettingAs("mode"))
 	}
-	return onlyIf(b != nil, all)
+	return all
 }

@@ -1,19 +1,17 @@
 package httpapi
 
 import (
-	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/wasmill/wasmill/core/broker"
-	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
 func TestRouterFindsEveryRoute(t *testing.T) {
-	rs := allRoutes()
+	rs := allRoutes(t)
 	r := wire.NewRouter(rs)
 	for _, rt := range rs {
 		var params wire.Params
@@ -26,22 +24,6 @@ func TestRouterFindsEveryRoute(t *testing.T) {
 	var params wire.Params
 	if rt, _ := r.Find([]byte("GET"), []byte("/v1/topics/a%2fb%zz%4/partitions/7/records"), &params); rt == nil || string(params[0]) != "a/b%zz%4" || string(params[1]) != "7" {
 		t.Errorf("parameters %q", params)
-	}
-}
-
-// A Broker need not implement the optional parts.
-func TestUnsupportedRoutesAreNotFound(t *testing.T) {
-	t.Parallel()
-	ts := serveBroker(t, Options{}, struct{ Broker }{openBroker(t, broker.Options{})})
-	ts.want(http.StatusCreated, ts.post("/v1/topics", mediaJSON, `{"name":"t"}`))
-	for _, a := range []answer{
-		ts.get("/v1/queues"), ts.get("/v1/transactions"), ts.get("/v1/users"), ts.get("/v1/derivations/d/state"),
-		ts.get("/v1/topics/t/partitions/0/dead-letters"), ts.post("/v1/backup/sessions", mediaJSON, ""),
-		ts.post("/v1/decode", mediaJSON, "{}"), ts.post("/v1/topics/t/records?transaction=7.0", "text/plain", "v"),
-	} {
-		if p := ts.wantCode(errcode.NotFound, a); !strings.Contains(fmt.Sprint(p["detail"]), "does not support") {
-			t.Errorf("%s: %s", a.Request.URL, a.body)
-		}
 	}
 }
 
@@ -64,7 +46,7 @@ func TestRepeatedParametersAreRefused(t *testing.T) {
 func TestEveryRouteRefusesUnknownParameters(t *testing.T) {
 	t.Parallel()
 	ts := serveBroker(t, Options{}, openBroker(t, broker.Options{}))
-	for _, rt := range allRoutes() {
+	for _, rt := range allRoutes(t) {
 		if rt.Signed || rt.WriteError != nil { // webhooks and the schema registry serve other vendors' clients
 			continue
 		}

@@ -16,7 +16,9 @@ import (
 type Server struct{ wire *wire.Server }
 
 // New makes a server; it does nothing until Serve. Every fault in the options is reported at once.
-func New(o Options, b Broker) (*Server, error) {
+func New(o Options, b *broker.Broker) (*Server, error) { return newServer(o, b, routes) }
+
+func newServer(o Options, b *broker.Broker, routes func(Options, *broker.Broker) []*wire.Route) (*Server, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
 		return nil, fmt.Errorf("http options: %w", err)
@@ -24,9 +26,8 @@ func New(o Options, b Broker) (*Server, error) {
 	options := wire.Options{
 		Limits: o.limits(), Logger: o.Logger, Admission: o.Admission, Observer: o.Observer, TraceContext: o.TraceContext,
 		Origins: o.Origins, Hosts: o.Hosts, Router: wire.NewRouter(routes(o, b)), Classify: schemas.Classify,
-		Security: enforcedSecurity(b),
+		Security: enforcedSecurity(b), Transactions: b,
 	}
-	options.Transactions, _ = b.(wire.TransactionFailer)
 	if o.Console {
 		options.Fallback = consoleRoute
 	}
@@ -34,11 +35,11 @@ func New(o Options, b Broker) (*Server, error) {
 }
 
 // enforcedSecurity returns nil for a broker without authentication.
-func enforcedSecurity(b Broker) *broker.Security {
-	if secured, ok := b.(securedBroker); ok && secured.Security().Mode() != broker.AuthOff {
-		return secured.Security()
+func enforcedSecurity(b *broker.Broker) *broker.Security {
+	if b.Security().Mode() == broker.AuthOff {
+		return nil
 	}
-	return nil
+	return b.Security()
 }
 
 // Serve answers connections of the listener until Shutdown, then returns nil; Shutdown waits

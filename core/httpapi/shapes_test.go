@@ -16,7 +16,7 @@ import (
 
 // scripted is a broker that returns prepared results.
 type scripted struct {
-	Broker
+	*broker.Broker
 	produced map[string]*broker.ProduceResult // by topic
 	fetched  broker.FetchedPartition
 	dryRun   *broker.DryRunResult
@@ -62,9 +62,10 @@ func TestHandWrittenAnswersFitTheShapes(t *testing.T) {
 				},
 			}}},
 		}}
-	ts := serveBroker(t, Options{}, scripted{
-		produced: map[string]*broker.ProduceResult{"orders": produced, "empty": {}}, fetched: fetched, dryRun: dryRun,
-	})
+	b := openBroker(t, broker.Options{})
+	ts := serveRoutes(t, Options{}, b, routesThrough(scripted{
+		Broker: b, produced: map[string]*broker.ProduceResult{"orders": produced, "empty": {}}, fetched: fetched, dryRun: dryRun,
+	}))
 	const records = `{"records":[{},{}]}`
 	frame := ts.want(http.StatusOK, ts.post("/v1/fetch", mediaJSON,
 		`{"partitions":[{"topic":"orders","partition":1,"offset":3}]}`, "Accept", mediaFetch)).body

@@ -14,26 +14,9 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/httpapi"
 )
-
-// stub is a broker that begins a span, as the real one does, when it is asked for the cluster. It
-// answers nothing else but Ready.
-type stub struct {
-	httpapi.Broker
-	tracer trace.Tracer
-	fail   error
-}
-
-func (s stub) Ready() error { return nil }
-
-func (s stub) Cluster(ctx context.Context) (*api.Cluster, error) {
-	_, span := s.tracer.Start(ctx, "inner")
-	defer span.End()
-	return &api.Cluster{ClusterID: "c"}, s.fail
-}
 
 // announcing announces when a request's end was observed, which may be after the client has its answer.
 type announcing struct {
@@ -50,14 +33,15 @@ func (a announcing) RequestFinished(ctx context.Context, r *httpapi.Request) {
 type site struct {
 	url      string
 	finished chan struct{}
+	broker   *broker.Broker
 }
 
-// serve starts a site; its broker answers with fail.
-func serve(t *testing.T, tel *Telemetry, fail error) site {
+const fetchRoute, fetchPath = "/v1/topics/{topic}/partitions/{partition}/records", "/v1/topics/orders/partitions/0/records?offset=0"
+
+func serve(t *testing.T, tel *Telemetry) site {
 	t.Helper()
-	observer := announcing{tel, make(chan struct{}, 1)}
-	s, err := httpapi.New(httpapi.Options{Observer: observer, TraceContext: tel.TraceContext, Metrics: tel.Handler()},
-		stub{tracer: tel.Tracer(), fail: fail})
+	observer, b := announcing{tel, make(chan struct{}, 1)}, openBroker(t, tel)
+	s, err := httpapi.New(httpapi.Options{Observer: observer, TraceContext: tel.TraceContext, Metrics: tel.Handler()}, b)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +58,7 @@ func serve(t *testing.T, tel *Telemetry, fail error) site {
 			t.Error(err)
 		}
 	})
-	return site{"http://" + ln.Addr().String(), observer.finished}
+	return site{"http://" + ln.Addr().String(), observer.finished, b}
 }
 
 // get asks for a path and returns when the request's end was observed.
@@ -124,14 +108,14 @@ func tracing(t *testing.T, perSecond int) (*Telemetry, *tracetest.InMemoryExport
 
 func TestSpansOfARequest(t *testing.T) {
 	tel, exporter := tracing(t, -1) // what is recorded is so because the client says so
-	s := serve(t, tel, nil)
-	s.get(t, "/v1/cluster", "00-"+remoteTrace+"-"+remoteSpan+"-01")
+	s := serve(t, tel)
+	s.get(t, fetchPath, "00-"+remoteTrace+"-"+remoteSpan+"-01")
 	s.get(t, "/healthz", "00-"+remoteTrace+"-"+remoteSpan+"-01")
 	spans := recorded(t, tel, exporter)
-	if len(spans) != 2 {
-		t.Fatalf("%d spans, want the request's and the broker's: %v", len(spans), spans)
+	if len(spans) != 3 {
+		t.Fatalf("%d spans, want those of the request, the fetch and its read: %v", len(spans), spans)
 	}
-	server, inner := spans["GET /v1/cluster"], spans["inner"]
+	server, inner := spans["GET "+fetchRoute], spans["fetch"]
 	if server.SpanKind != trace.SpanKindServer || !server.Parent.IsRemote() ||
 		server.Parent.SpanID().String() != remoteSpan || server.SpanContext.TraceID().String() != remoteTrace {
 		t.Errorf("the request's span does not continue the client's trace: %+v", server)
@@ -144,7 +128,7 @@ func TestSpansOfARequest(t *testing.T) {
 		got[kv.Key] = kv.Value.String()
 	}
 	for key, want := range map[attribute.Key]string{
-		"http.request.method": "GET", "http.route": "/v1/cluster", "http.response.status_code": "200",
+		"http.request.method": "GET", "http.route": fetchRoute, "http.response.status_code": "200",
 	} {
 		if got[key] != want {
 			t.Errorf("%s is %q, want %q", key, got[key], want)
@@ -160,13 +144,17 @@ func TestSpansOfARequest(t *testing.T) {
 
 func TestSpanOfAFailedRequest(t *testing.T) {
 	tel, exporter := tracing(t, 0)
-	serve(t, tel, errcode.New(errcode.StorageFailed, "broken")).get(t, "/v1/cluster", "")
-	server := recorded(t, tel, exporter)["GET /v1/cluster"]
+	s := serve(t, tel)
+	if err := s.broker.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s.get(t, fetchPath, "")
+	server := recorded(t, tel, exporter)["GET "+fetchRoute]
 	if server.Status.Code != codes.Error || server.Parent.IsValid() {
 		t.Errorf("span %+v", server)
 	}
 	for _, kv := range server.Attributes {
-		if kv.Key == "error.type" && kv.Value.AsString() == "STORAGE_FAILED" {
+		if kv.Key == "error.type" && kv.Value.AsString() == "SHUTTING_DOWN" {
 			return
 		}
 	}
@@ -182,7 +170,7 @@ func TestUnsampledRequestsRecordNothing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			tel, exporter := tracing(t, -1)
-			serve(t, tel, nil).get(t, "/v1/cluster", traceparent)
+			serve(t, tel).get(t, fetchPath, traceparent)
 			if spans := recorded(t, tel, exporter); len(spans) != 0 {
 				t.Errorf("spans %v", spans)
 			}
@@ -204,7 +192,7 @@ func TestWithoutAnEndpointNothingIsTraced(t *testing.T) {
 	if n := testing.AllocsPerRun(100, func() { _, s := tel.Tracer().Start(ctx, "append"); s.End() }); n != 0 {
 		t.Errorf("a silent span takes %v allocations", n)
 	}
-	serve(t, tel, nil).get(t, "/v1/cluster", "00-"+remoteTrace+"-"+remoteSpan+"-01")
+	serve(t, tel).get(t, fetchPath, "00-"+remoteTrace+"-"+remoteSpan+"-01")
 }
 
 func TestRateSampler(t *testing.T) {

@@ -1,32 +1,19 @@
 package admin
 
 import (
-	"context"
 	"strconv"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
-// BackupBroker is the part of a broker that serves backup sessions.
-type BackupBroker interface {
-	Begin(ctx context.Context) (*api.BackupSession, error)
-	Renew(ctx context.Context, session string) error
-	End(ctx context.Context, session string) error
-	Read(ctx context.Context, dst []byte, q api.BackupRead) ([]byte, error)
-	Module(ctx context.Context, hash string) ([]byte, error)
-	Complete(ctx context.Context, c api.BackupCompletion) error
-	BeginRestore(ctx context.Context, r api.TopicRestore) (*api.RestoringTopic, error)
-	Restore(ctx context.Context, topic uint64, partition int32, batches []byte) (api.RestoredPartition, error)
-	FinishRestore(ctx context.Context, topic uint64, c api.RestoreCompletion) error
-}
-
 // Backups handles the requests of backup sessions and topic restores.
-type Backups struct{ Broker BackupBroker }
+type Backups struct{ Broker broker.Backups }
 
 // backupBufferBytes holds a chunk, unless its last entry is large.
 const backupBufferBytes = 8 << 20

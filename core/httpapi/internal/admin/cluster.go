@@ -1,28 +1,16 @@
 package admin
 
 import (
-	"context"
-
 	"github.com/valyala/fasthttp"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
-// ClusterBroker is the part of a broker that administers the cluster.
-type ClusterBroker interface {
-	Cluster(ctx context.Context) (*api.Cluster, error)
-	Brokers(ctx context.Context) ([]api.Broker, error)
-	Admit(ctx context.Context, spec api.BrokerSpec) (*api.Joined, error)
-	AlterBroker(ctx context.Context, id string, change api.BrokerChange) (*api.Broker, error)
-	RemoveBroker(ctx context.Context, id string) error
-	Rebalance(ctx context.Context) ([]api.Move, error)
-	Repair(ctx context.Context) error
-}
-
 // Cluster handles the requests for the cluster and its brokers.
-type Cluster struct{ Broker ClusterBroker }
+type Cluster struct{ Broker *broker.Broker }
 
 func (h Cluster) Get(c *wire.Call) error {
 	info, err := h.Broker.Cluster(c.Ctx)

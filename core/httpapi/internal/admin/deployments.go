@@ -7,21 +7,13 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
-// DeploymentBroker is the part of a broker that runs deployments.
-type DeploymentBroker interface {
-	State(ctx context.Context) (*api.Deployment, error)
-	Begin(ctx context.Context, start api.DeploymentStart) (*api.Deployment, error)
-	Renew(ctx context.Context, id uint64) error
-	Switch(ctx context.Context, id uint64, s api.DeploymentSwitch) (*api.DeploymentResult, error)
-	End(ctx context.Context, id uint64) error
-}
-
 // Deployments handles the requests of deployments.
-type Deployments struct{ Broker DeploymentBroker }
+type Deployments struct{ Broker broker.Deployments }
 
 // State handles GET /v1/deployments/latest.
 func (h Deployments) State(c *wire.Call) error {

@@ -1,21 +1,13 @@
 package admin
 
 import (
-	"context"
-
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
-// DiscardBroker is the part of a broker that acknowledges discarded records.
-type DiscardBroker interface {
-	AcknowledgePipeline(ctx context.Context, topic string) error
-	AcknowledgeView(ctx context.Context, name string) error
-	SkipInView(ctx context.Context, name string, skip api.ViewSkip) error
-}
-
 // Discards handles the requests that acknowledge discarded records.
-type Discards struct{ Broker DiscardBroker }
+type Discards struct{ Broker broker.Discards }
 
 // AcknowledgePipeline handles POST /v1/topics/{topic}/pipeline/acknowledge.
 func (h Discards) AcknowledgePipeline(c *wire.Call) error {

@@ -1,23 +1,14 @@
 package admin
 
 import (
-	"context"
-
 	"github.com/valyala/fasthttp"
 
-	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
-// FlowReader is the part of a broker that describes the graph of the flow.
-type FlowReader interface {
-	Describe(ctx context.Context) (*api.Flow, error)
-	Check(ctx context.Context) (*api.Flow, error)
-	Copies(ctx context.Context, topic, field string) (*api.FieldCopies, error)
-}
-
 // Flow handles the requests about that graph.
-type Flow struct{ Broker FlowReader }
+type Flow struct{ Broker broker.Flow }
 
 func (h Flow) Describe(c *wire.Call) error {
 	if err := wire.CheckParameters(c.HTTP.QueryArgs(), []string{"check"}); err != nil {

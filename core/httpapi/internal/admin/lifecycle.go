@@ -6,18 +6,13 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
-// LifecycleBroker is the part of a broker that ends an upgrade or a restore.
-type LifecycleBroker interface {
-	Finalize(ctx context.Context) (*api.Finalized, error)
-	TakeOver(ctx context.Context, force bool) (*api.TakenOver, error)
-}
-
 // Lifecycle handles the requests that end an upgrade or a restore.
-type Lifecycle struct{ Broker LifecycleBroker }
+type Lifecycle struct{ Broker broker.Operations }
 
 // Finalize handles POST /v1/cluster/finalize.
 func (h Lifecycle) Finalize(c *wire.Call) error { return respondWith(c, h.Broker.Finalize) }

@@ -1,22 +1,17 @@
 package admin
 
 import (
-	"context"
 	"strings"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
-// ProblemLister is the part of a broker that reports problems.
-type ProblemLister interface {
-	List(ctx context.Context, kinds ...api.ProblemKind) ([]api.ResourceProblem, error)
-}
-
 // Problems handles GET /v1/problems.
-type Problems struct{ Broker ProblemLister }
+type Problems struct{ Broker broker.Problems }
 
 func (h Problems) List(c *wire.Call) error {
 	query := c.HTTP.QueryArgs()

@@ -1,21 +1,14 @@
 package admin
 
 import (
-	"context"
-
 	"github.com/valyala/fasthttp"
 
-	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
-// RollbackBroker is the part of a broker that describes rollbacks.
-type RollbackBroker interface {
-	RollbackTarget(ctx context.Context, topic string, version int) (*api.RollbackTarget, error)
-}
-
 // Rollbacks handles the request for the target of a rollback.
-type Rollbacks struct{ Broker RollbackBroker }
+type Rollbacks struct{ Broker broker.TopicAdmin }
 
 // Target handles GET /v1/topics/{topic}/pipeline/rollback.
 func (h Rollbacks) Target(c *wire.Call) error {

@@ -1,23 +1,18 @@
 package admin
 
 import (
-	"context"
 	"strconv"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
-// StateReader is the part of a broker that reads the state of derivations.
-type StateReader interface {
-	Read(ctx context.Context, name string, q api.StateQuery) (*api.DerivationState, error)
-}
-
 // State handles the request for the state of a derivation.
-type State struct{ Broker StateReader }
+type State struct{ Broker *broker.State }
 
 var stateParameters = []string{"key", "prefix", "after", "partition", "stage", "limit"}
 

@@ -1,22 +1,17 @@
 package admin
 
 import (
-	"context"
 	"math"
 	"strconv"
 	"time"
 
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
-// TimeAdvancer is the part of a broker that advances stream time on request.
-type TimeAdvancer interface {
-	AdvanceTime(ctx context.Context, by time.Duration, idle bool) error
-}
-
 // StreamTime handles the request by which a test advances stream time.
-type StreamTime struct{ Broker TimeAdvancer }
+type StreamTime struct{ Broker *broker.State }
 
 // Advance handles POST /v1/stream-time/advance.
 func (h StreamTime) Advance(c *wire.Call) error {

@@ -1,22 +1,15 @@
 package admin
 
 import (
-	"context"
-
 	"github.com/valyala/fasthttp"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
-// TableReader is the part of a broker that describes lookup tables.
-type TableReader interface {
-	List(ctx context.Context) ([]api.Table, error)
-	Describe(ctx context.Context, name string) (*api.Table, error)
-}
-
 // Tables handles the requests for lookup tables.
-type Tables struct{ Broker TableReader }
+type Tables struct{ Broker broker.Tables }
 
 func (h Tables) List(c *wire.Call) error {
 	tables, err := h.Broker.List(c.Ctx)

@@ -1,25 +1,15 @@
 package admin
 
 import (
-	"context"
-
 	"github.com/valyala/fasthttp"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
-// TopicBroker is the part of a broker that administers topics.
-type TopicBroker interface {
-	CreateTopic(ctx context.Context, spec api.TopicSpec) (*api.Topic, error)
-	Topics(ctx context.Context) ([]api.Topic, error)
-	Topic(ctx context.Context, name string) (*api.Topic, error)
-	AlterTopic(ctx context.Context, name string, change api.TopicChange) (*api.Topic, error)
-	DeleteTopic(ctx context.Context, name string) error
-}
-
 // Topics handles the requests for topics.
-type Topics struct{ Broker TopicBroker }
+type Topics struct{ Broker *broker.Broker }
 
 func (h Topics) Create(c *wire.Call) error {
 	var spec api.TopicSpec

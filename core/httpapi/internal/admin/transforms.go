@@ -12,26 +12,8 @@ import (
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
-// TransformBroker is the part of a broker that administers pipelines, views and derivations.
-type TransformBroker interface {
-	SetPipeline(ctx context.Context, topic string, spec api.PipelineSpec, expected *uint64) (p *api.Pipeline, created bool, err error)
-	Pipeline(ctx context.Context, topic string) (*api.Pipeline, error)
-	DeletePipeline(ctx context.Context, topic string, expected *uint64) error
-	RollbackPipeline(ctx context.Context, topic string, version int, expected *uint64) (p *api.Pipeline, created bool, err error)
-	PromotePipeline(ctx context.Context, topic string, expected *uint64) (*api.Pipeline, error)
-	PutView(ctx context.Context, name string, spec api.ViewSpec, expected *uint64) (v *api.View, created bool, err error)
-	Views(ctx context.Context) ([]api.View, error)
-	View(ctx context.Context, name string) (*api.View, error)
-	DeleteView(ctx context.Context, name string, expected *uint64) error
-	AlterDerivation(ctx context.Context, name string, change api.DerivationChange, expected *uint64) (*api.Derivation, error)
-	PutDerivation(ctx context.Context, name string, spec api.DerivationSpec, expected *uint64) (d *api.Derivation, created bool, err error)
-	Derivations(ctx context.Context) ([]api.Derivation, error)
-	Derivation(ctx context.Context, name string) (*api.Derivation, error)
-	DeleteDerivation(ctx context.Context, name string, expected *uint64) error
-}
-
 // Transforms handles the requests for pipelines, views and derivations.
-type Transforms struct{ Broker TransformBroker }
+type Transforms struct{ Broker *broker.Broker }
 
 // flag reads a boolean query parameter.
 func flag(c *wire.Call, name string) (bool, error) {

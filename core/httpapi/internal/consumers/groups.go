@@ -14,21 +14,9 @@ import (
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
-// GroupBroker is the part of a broker that coordinates consumer groups.
-type GroupBroker interface {
-	JoinGroup(ctx context.Context, group string, join api.GroupJoin, start broker.OffsetSpec) (*api.GroupPosition, error)
-	FetchGroup(ctx context.Context, f broker.GroupFetch) (*broker.GroupFetched, error)
-	CommitGroup(ctx context.Context, group string, at api.GroupPosition) error
-	LeaveGroup(ctx context.Context, group string, at api.GroupPosition) error
-	Groups(ctx context.Context) ([]api.Group, error)
-	Group(ctx context.Context, name string) (*api.Group, error)
-	ResetGroup(ctx context.Context, name, topic string, partitions []int32, to broker.GroupPlace) ([]api.GroupOffset, error)
-	DeleteGroup(ctx context.Context, name string) error
-}
-
 // Groups handles the requests for consumer groups.
 type Groups struct {
-	Broker   GroupBroker
+	Broker   *broker.Broker
 	Renderer records.Renderer
 }
 
@@ -136,18 +124,9 @@ func fromMember(got *broker.GroupFetched) []byte {
 	return append(out, ']')
 }
 
-// progressCommitter is implemented by a broker that reports rebalances after a commit.
-type progressCommitter interface {
-	CommitGroupProgress(ctx context.Context, group string, at api.GroupPosition) (rebalance bool, err error)
-}
-
 func (h Groups) Commit(c *wire.Call) error {
-	committer, ok := h.Broker.(progressCommitter)
-	if !ok {
-		return position(c, h.Broker.CommitGroup)
-	}
 	return position(c, func(ctx context.Context, group string, at api.GroupPosition) error {
-		rebalance, err := committer.CommitGroupProgress(ctx, group, at)
+		rebalance, err := h.Broker.CommitGroupProgress(ctx, group, at)
 		if rebalance {
 			c.HTTP.Response.Header.Set(wire.HeaderRebalance, "true")
 		}

@@ -1,7 +1,6 @@
 package consumers
 
 import (
-	"context"
 	"strconv"
 
 	"github.com/valyala/fasthttp"
@@ -14,19 +13,8 @@ import (
 	"github.com/wasmill/wasmill/core/recordjson"
 )
 
-// QueueBroker is the part of a broker that runs work queues.
-type QueueBroker interface {
-	PutQueue(ctx context.Context, name string, spec api.QueueSpec, start broker.OffsetSpec) (q *api.Queue, created bool, err error)
-	Queues(ctx context.Context) ([]api.Queue, error)
-	Queue(ctx context.Context, name string) (*api.Queue, error)
-	DeleteQueue(ctx context.Context, name string) error
-	Receive(ctx context.Context, name string, want dispatch.Want) (*dispatch.Received, error)
-	UndoReceive(ctx context.Context, name string, got *dispatch.Received)
-	Settle(ctx context.Context, name string, action queue.Action, s api.QueueSettle) error
-}
-
 // Queues handles the requests for work queues.
-type Queues struct{ Broker QueueBroker }
+type Queues struct{ Broker *broker.Broker }
 
 func (h Queues) Receive(c *wire.Call) error {
 	name := c.Param(0)

@@ -1,23 +1,16 @@
 package records
 
 import (
-	"context"
-
 	"github.com/valyala/fasthttp"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
-// Trimmer is the part of a broker that deletes records.
-type Trimmer interface {
-	OffsetResolver
-	DeleteRecords(ctx context.Context, topic string, partition int32, before int64) (logStart int64, err error)
-}
-
 // Deleter handles the request that deletes records.
-type Deleter struct{ Broker Trimmer }
+type Deleter struct{ Broker *broker.Broker }
 
 // Delete deletes the records of a partition before a place, which the query has to name.
 func (h Deleter) Delete(c *wire.Call) error {

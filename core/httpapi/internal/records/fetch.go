@@ -19,7 +19,7 @@ type OffsetResolver interface {
 	ResolveOffset(ctx context.Context, topic string, partition int32, at broker.OffsetSpec) (int64, error)
 }
 
-// Source is the part of a broker that reads records.
+// Source is the part of a broker that reads records. Tests wrap it to check that responses are released.
 type Source interface {
 	OffsetResolver
 	Fetch(ctx context.Context, req broker.FetchRequest) (*broker.FetchResponse, error)
@@ -31,7 +31,6 @@ type Reader struct {
 	Broker   Source
 	Renderer Renderer
 	Logger   *slog.Logger
-	Searches bool // Broker obeys broker.WithSearch
 }
 
 // Partition reads one partition; the form of the answer follows from Accept.

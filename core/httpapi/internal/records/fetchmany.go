@@ -99,7 +99,7 @@ func (h *Reader) fetchRequest(c *wire.Call, in *fetchRequestBody) (broker.FetchR
 		req.Partitions[i] = broker.FetchPartition{Topic: p.Topic, Partition: p.Partition, Offset: offset, MaxBytes: share}
 	}
 	if in.Where != nil {
-		return h.withSearch(req, broker.Search{Where: *in.Where})
+		return withSearch(req, broker.Search{Where: *in.Where})
 	}
 	return req, nil
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/wasmill/wasmill/core/recordjson"
 )
 
-// Writer is the part of a broker that appends records.
+// Writer is the part of a broker that appends records. Tests wrap it to delay or fail a write.
 type Writer interface {
 	ProduceBatches(ctx context.Context, topic string, partition int32, body []byte) (*broker.ProduceResult, error)
 	ProduceRecords(ctx context.Context, topic string, recs []broker.InputRecord) (*broker.ProduceResult, error)
@@ -25,16 +25,10 @@ type Writer interface {
 	AllocateProducerID(ctx context.Context) (int64, error)
 }
 
-// TransactionWriter is the part of a broker that appends records in a transaction.
-type TransactionWriter interface {
-	ProduceBatchesIn(ctx context.Context, t record.Transaction, topic string, partition int32, body []byte) (*broker.ProduceResult, error)
-	ProduceRecordsIn(ctx context.Context, t record.Transaction, topic string, recs []broker.InputRecord) (*broker.ProduceResult, error)
-}
-
 // Producer handles produce requests.
 type Producer struct {
 	Broker       Writer
-	Transactions TransactionWriter // nil if the broker has no transactions
+	Transactions *broker.Broker
 	Intake       broker.Intake
 	Now          func() time.Time // the timestamp of records that have none
 }
@@ -188,8 +182,8 @@ func (h Producer) produceJSON(c *wire.Call, topic string, partition int32, body 
 
 func (h Producer) produceBatches(c *wire.Call, topic string, partition int32, body []byte) (*broker.ProduceResult, error) {
 	if c.HTTP.QueryArgs().Has(wire.ParameterTransaction) {
-		return h.produceIn(c, func(x TransactionWriter, t record.Transaction) (*broker.ProduceResult, error) {
-			return x.ProduceBatchesIn(c.Ctx, t, topic, partition, body)
+		return h.produceIn(c, func(t record.Transaction) (*broker.ProduceResult, error) {
+			return h.Transactions.ProduceBatchesIn(c.Ctx, t, topic, partition, body)
 		})
 	}
 	return h.Broker.ProduceBatches(c.Ctx, topic, partition, body)
@@ -203,8 +197,8 @@ func (h Producer) produceRecords(c *wire.Call, topic string, recs []broker.Input
 		}
 	}
 	if c.HTTP.QueryArgs().Has(wire.ParameterTransaction) {
-		return h.produceIn(c, func(x TransactionWriter, t record.Transaction) (*broker.ProduceResult, error) {
-			return x.ProduceRecordsIn(c.Ctx, t, topic, recs)
+		return h.produceIn(c, func(t record.Transaction) (*broker.ProduceResult, error) {
+			return h.Transactions.ProduceRecordsIn(c.Ctx, t, topic, recs)
 		})
 	}
 	if key := c.HTTP.Request.Header.Peek(headerIdempotencyKey); len(key) > 0 {
@@ -307,7 +301,7 @@ func allFailed(res *broker.ProduceResult, first *errcode.Error) error {
 
 // produceIn writes in the transaction that the query names. That some partitions failed is an error of the request: a client
 // that looks at the status alone must not go on to commit the rest.
-func (h Producer) produceIn(c *wire.Call, produce func(TransactionWriter, record.Transaction) (*broker.ProduceResult, error)) (*broker.ProduceResult, error) {
+func (h Producer) produceIn(c *wire.Call, produce func(record.Transaction) (*broker.ProduceResult, error)) (*broker.ProduceResult, error) {
 	if c.HTTP.Request.Header.Peek(headerIdempotencyKey) != nil {
 		return nil, errcode.New(errcode.InvalidRequest,
 			"%s cannot be used in a transaction; when a request fails, abort the transaction and retry all of it", headerIdempotencyKey)
@@ -316,10 +310,7 @@ func (h Producer) produceIn(c *wire.Call, produce func(TransactionWriter, record
 	if err != nil {
 		return nil, err
 	}
-	if h.Transactions == nil {
-		return nil, wire.Unsupported()
-	}
-	res, err := produce(h.Transactions, t)
+	res, err := produce(t)
 	if err != nil {
 		c.MarkRefusedByBroker()
 		return nil, err

@@ -1,8 +1,6 @@
 package records
 
 import (
-	"context"
-
 	"github.com/valyala/fasthttp"
 
 	"github.com/wasmill/wasmill/core/broker"
@@ -11,13 +9,8 @@ import (
 	"github.com/wasmill/wasmill/core/recordjson"
 )
 
-// RowReader is the part of a broker that reads rows by key.
-type RowReader interface {
-	Row(ctx context.Context, name string, key []byte) (*broker.Row, error)
-}
-
 // Rows handles the requests for rows.
-type Rows struct{ Broker RowReader }
+type Rows struct{ Broker broker.Tables }
 
 // Get returns one row as a fetched record. The key is in the query, because clients and proxies rewrite a path that has
 // slashes, dots or an empty segment.

@@ -13,12 +13,9 @@ import (
 var errStreamedSearch = errcode.New(errcode.InvalidRequest,
 	"a stream cannot report the progress of a search; request pages as %s, and continue at their next offset", wire.MediaJSON)
 
-// withSearch adds a search to a request. A broker that cannot search would return all records as matches.
-func (h *Reader) withSearch(req broker.FetchRequest, s broker.Search) (broker.FetchRequest, error) {
-	switch {
-	case !h.Searches:
-		return req, wire.Unsupported()
-	case s.Where == "":
+// withSearch adds a search to a request.
+func withSearch(req broker.FetchRequest, s broker.Search) (broker.FetchRequest, error) {
+	if s.Where == "" {
 		return req, errcode.New(errcode.InvalidRequest, "where is empty; give a condition such as value.id == 7, or omit it")
 	}
 	return broker.WithSearch(req, s), nil
@@ -39,7 +36,7 @@ func (h *Reader) searchPartition(c *wire.Call, req broker.FetchRequest, q *fetch
 		}
 		s.Until = &until
 	}
-	return h.withSearch(req, s)
+	return withSearch(req, s)
 }
 
 // appendSearch appends the member "search", unless progress is nil.

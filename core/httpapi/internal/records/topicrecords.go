@@ -150,7 +150,7 @@ func (h *Reader) answerTopicJSON(c *wire.Call, r *rounds, q *fetchQuery, topic s
 	r.maxText = c.Limits.MaxJSONBytes
 	var err error
 	if q.where != nil {
-		if r.req, err = h.withSearch(r.req, broker.Search{Where: *q.where, Limit: q.limit}); err != nil {
+		if r.req, err = withSearch(r.req, broker.Search{Where: *q.where, Limit: q.limit}); err != nil {
 			return err
 		}
 	}

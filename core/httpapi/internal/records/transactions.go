@@ -1,27 +1,17 @@
 package records
 
 import (
-	"context"
-
 	"github.com/valyala/fasthttp"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 	"github.com/wasmill/wasmill/core/record"
 )
 
-// Coordinator is the part of a broker that begins, ends and describes transactions.
-type Coordinator interface {
-	InitTransactions(ctx context.Context, id string, init api.TransactionInit) (record.Transaction, error)
-	CommitTransaction(ctx context.Context, id string, t record.Transaction, group string, at *api.GroupPosition) (record.Transaction, error)
-	AbortTransaction(ctx context.Context, id string, t record.Transaction) (record.Transaction, error)
-	Transactions(ctx context.Context) ([]api.TransactionState, error)
-	Transaction(ctx context.Context, id string) (*api.TransactionState, error)
-}
-
 // Transactions handles the requests for transactions.
-type Transactions struct{ Broker Coordinator }
+type Transactions struct{ Broker *broker.Broker }
 
 func (h Transactions) Init(c *wire.Call) error {
 	var in api.TransactionInit

@@ -3,7 +3,6 @@ package schemas
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -12,22 +11,15 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/schema/registry"
 )
 
-// Broker is the part of a broker that stores schemas and converts values with them.
-type Broker interface {
-	Serve(ctx context.Context, r *registry.Request) (*registry.Answer, error)
-	Decode(ctx context.Context, values [][]byte, reserve func(bytes int) error) ([]api.DecodedValue, error)
-	Encode(ctx context.Context, req api.EncodeRequest, reserve func(bytes int) error) (*api.EncodeResult, error)
-}
-
 // Registry handles the requests of this package.
-type Registry struct{ Broker Broker }
+type Registry struct{ Broker broker.Schemas }
 
 const mediaRegistry = "application/vnd.schemaregistry.v1+json"
 

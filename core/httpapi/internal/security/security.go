@@ -7,36 +7,13 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
-// Accounts is the part of a broker that administers access.
-type Accounts interface {
-	WhoAmI(ctx context.Context) (*api.Identity, error)
-	Check(ctx context.Context, q api.AccessQuery) (*api.AccessDecision, error)
-	Roles(ctx context.Context) ([]api.Role, error)
-	Users(ctx context.Context) ([]api.User, error)
-	PutUser(ctx context.Context, name string, spec api.UserSpec) (u *api.User, created bool, err error)
-	DeleteUser(ctx context.Context, name string) error
-	Tokens(ctx context.Context) ([]api.Token, error)
-	CreateToken(ctx context.Context, spec api.TokenSpec) (*api.Token, error)
-	RevokeToken(ctx context.Context, tokenID string) error
-	ACLs(ctx context.Context, principal string) ([]api.ACL, error)
-	ApplicableACLs(ctx context.Context, principal string) ([]api.ACL, error)
-	AddACLs(ctx context.Context, acls []api.ACL) ([]api.ACL, error)
-	DeleteACLs(ctx context.Context, acls []api.ACL) ([]api.ACL, error)
-	Quotas(ctx context.Context) ([]api.Quota, error)
-	SetQuota(ctx context.Context, q api.Quota) (created bool, err error)
-	DeleteQuota(ctx context.Context, principal string) error
-	Secrets(ctx context.Context) ([]api.Secret, error)
-	SecretEncryption(ctx context.Context) (*api.SecretEncryption, error)
-	PutSecret(ctx context.Context, name string, spec api.SecretSpec) (s *api.Secret, created bool, err error)
-	DeleteSecret(ctx context.Context, name string) error
-}
-
 // Handlers handles the requests of this package.
-type Handlers struct{ Broker Accounts }
+type Handlers struct{ Broker *broker.Security }
 
 // responder sends the result of a call to the broker.
 type responder struct{ to *wire.Response }

@@ -3,25 +3,20 @@ package webhook
 
 import (
 	"bytes"
-	"context"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 	"github.com/wasmill/wasmill/core/internal/webhook"
 )
 
-// Sources is the part of a broker that verifies and stores webhooks.
-type Sources interface {
-	Handle(ctx context.Context, source string, r webhook.Request) (webhook.Outcome, error)
-}
-
 // Receiver handles webhooks. Its route must be wire.Route.Signed, which bounds the memory of all their bodies.
 type Receiver struct {
-	Sources Sources
+	Sources broker.Sources
 	Now     func() time.Time
 }
 

@@ -131,8 +131,3 @@ func (c *Call) ClientLeft() bool {
 	to, ok := c.HTTP.Conn().(*conn)
 	return ok && closedByPeer(to.Conn)
 }
-
-// Unsupported returns the error of an operation that the broker does not implement.
-func Unsupported() error {
-	return errcode.New(errcode.NotFound, "this broker does not support the operation")
-}

@@ -33,8 +33,8 @@ type Options struct {
 	// Classify converts the error of a handler for the response, metrics and logs.
 	Classify func(error) *errcode.Error
 
-	Security     *broker.Security  // nil without authentication
-	Transactions TransactionFailer // nil if the broker has no transactions
+	Security     *broker.Security // nil without authentication
+	Transactions *broker.Broker   // aborts the transactions of refused requests; may be nil
 }
 
 // Limits bound the size and the duration of requests. httpapi.Options documents each field.

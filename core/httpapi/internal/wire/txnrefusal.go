@@ -2,13 +2,11 @@ package wire
 
 import (
 	"bytes"
-	"context"
 	"strings"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/record"
 )
 
@@ -20,13 +18,6 @@ const refusedByBrokerKey = "wasmill.refused-by-broker"
 
 // MarkRefusedByBroker records that the broker has refused the request and dealt with its transaction.
 func (c *Call) MarkRefusedByBroker() { c.HTTP.SetUserValue(refusedByBrokerKey, true) }
-
-// TransactionFailer is implemented by a broker that supports transactions.
-type TransactionFailer interface {
-	FailTransaction(ctx context.Context, t record.Transaction)
-}
-
-var _ TransactionFailer = (*broker.Broker)(nil)
 
 // failTransaction prevents the commit of the transaction that a refused request names in its query, if any. It must be
 // called before the error response is sent. A request from a forbidden origin or host, or with invalid
