@@ -82,8 +82,7 @@ dist: ## build reproducible archives for DIST_PLATFORMS and an OCI image for its
 	rm -rf $(BIN)/dist
 	$(GO) run ./cmd/internal/dist -version '$(VERSION)' -o $(BIN)/dist $(DIST_PLATFORMS)
 
-plugins: ## build the Go example plugins into bin/plugins, then rebuild the built-in plugins; installs Rust's target
-	$(GO) run ./plugins/build -o $(BIN)/plugins
+plugins: ## rebuild the built-in plugins; installs Rust's target
 	plugins/build.sh
 
 generate: ## rewrite the files that follow from core/api and the flags; then run make console

@@ -210,7 +210,6 @@ var layers = map[string][]string{
 	"sdk/conformance": {"core/record", "wasm"},
 	"sdk/client/go":   {"core/api", "core/errcode", "core/record"},
 	"sdk/spec":        {"wasm/abi"},
-	"plugins/build":   {"sdk"},
 	"plugins":         {"sdk/go"},
 
 	// What the command line, the benchmarks and the tests share stays small.

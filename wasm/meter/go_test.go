@@ -36,7 +36,7 @@ func TestGoGuestsRunAlike(t *testing.T) {
 		t.Skip("slow; make test-full runs it")
 	}
 	for dir, config := range map[string]string{
-		"plugins/redact-email":   `{}`,
+		"plugins/filter-field":   `{"field":"section","equals":"games"}`,
 		"sdk/go/examples/filter": `{"prefix":"key-1"}`,
 		"sdk/go/examples/redact": `{"field":"maintainer","with":"*"}`,
 		"sdk/go/examples/router": `{"prefix":"to-"}`,
