@@ -20,6 +20,7 @@ const chartDir = "../../docs/deploy/chart/"
 // settingChoices lists the values of the string settings that take only a few.
 var settingChoices = map[string][]string{
 	"log-format": {"text", "json"}, "log-level": {"debug", "info", "warn", "error"}, "tier-encryption": {"s3", "kms", "dsse-kms"},
+	"tier-checksum": {"md5", "crc32c"},
 }
 
 func checkChoice(t *testing.T, setting, choice string) {

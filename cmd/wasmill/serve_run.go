@@ -249,7 +249,7 @@ func brokerOptions(cfg config.Config, logger *slog.Logger, tel *telemetry.Teleme
 		ScrubInterval:    cfg.ScrubInterval, ScrubRate: int64(cfg.ScrubRate), Outbound: new(cfg.Outbound()),
 		Tier: broker.TierOptions{
 			Store: cfg.TierStore, Endpoint: cfg.TierEndpoint, Timeout: cfg.TierTimeout, Encryption: cfg.TierEncryption, KMSKeyID: cfg.TierKMSKeyID,
-			CacheBytes: int64(cfg.TierCacheBytes), UploadRate: int64(cfg.TierUploadRate),
+			Checksum: cfg.TierChecksum, CacheBytes: int64(cfg.TierCacheBytes), UploadRate: int64(cfg.TierUploadRate),
 		},
 		Engine: engine.Options{
 			Compile: newCompiler(memory), MaxInstances: cfg.WasmInstances,

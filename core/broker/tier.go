@@ -29,6 +29,7 @@ type TierOptions struct {
 	UploadRate int64         // bytes per second; 0 for no limit
 	Encryption string        // server-side: s3, kms or dsse-kms; "" for the bucket's default
 	KMSKeyID   string        // "" for the store's default key
+	Checksum   string        // of uploads to S3: md5 or crc32c; "" for md5
 }
 
 // TierFigures are the totals of tiered storage on one broker.
@@ -49,11 +50,10 @@ func (a *assembly) openTier() (err error) {
 		if options.Objects, err = objectstore.Open(o.Store, o.Endpoint, os.Getenv, cmp.Or(o.Timeout, defaultTierTimeout)); err != nil {
 			return fmt.Errorf("the tier store: %w", err)
 		}
-		if err := options.Objects.Encrypt(o.Encryption, o.KMSKeyID); err != nil {
+		if err := cmp.Or(options.Objects.Encrypt(o.Encryption, o.KMSKeyID), options.Objects.SetChecksum(o.Checksum)); err != nil {
 			return fmt.Errorf("the tier store: %w", err)
 		}
 		options.Objects.SpareProcessor()
-		options.Objects.LogTo(a.logger)
 	}
 	a.tier = tier.NewStore(a.ctx, options)
 	return nil

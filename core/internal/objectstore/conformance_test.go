@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"math"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -102,11 +103,35 @@ func TestConformanceOfRealStore(t *testing.T) {
 				return len(listed.Uploads)
 			}
 			test(t, subject{&Store{Backend: s, Timeout: timeout}, unfinished})
-			if name == "uploads" && !s.checksums.useCRC.Load() {
-				t.Error("the uploads use MD5")
-			}
 		})
 	}
+	for _, crc := range []bool{false, true} {
+		s := must(NewS3(S3Options{Location: location + "/" + rand.Text(), Getenv: os.Getenv}))(t)
+		s.useCRC = crc
+		store, data := subject{Store: &Store{Backend: s, Timeout: timeout}}, content(partBytes+1)
+		check(t, store.Upload(t.Context(), "object", bytes.NewReader(data)))
+		store.expect(t, "object", data)
+		s.client.options.Transport = damagingTransport{s.client.options.Transport}
+		must(s.client.switchTo(s.client.options.Region))(t)
+		if err := store.Upload(t.Context(), "damaged", bytes.NewReader(data[:partBytes])); err == nil || !strings.Contains(err.Error(), "Digest") {
+			t.Errorf("a damaged part, with CRC-32C %t: %v", crc, err)
+		}
+	}
+}
+
+// damagingTransport inverts one byte of each part.
+type damagingTransport struct{ inner http.RoundTripper }
+
+func (d damagingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Method == http.MethodPut {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			return nil, err
+		}
+		body[1000] ^= 0xff
+		r.Body = io.NopCloser(bytes.NewReader(body))
+	}
+	return d.inner.RoundTrip(r)
 }
 
 func (s subject) expect(t *testing.T, name string, want []byte) {

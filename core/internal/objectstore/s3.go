@@ -9,7 +9,6 @@ import (
 	"io"
 	"io/fs"
 	"iter"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/url"
@@ -45,7 +44,7 @@ type S3 struct {
 	bucket, prefix string
 	exactNames     bool
 	encryption     encrypt.ServerSide // nil for the bucket's default
-	checksums      checksumChoice
+	useCRC         bool               // see Store.SetChecksum
 }
 
 // NewS3 checks the options. It does not connect.
@@ -81,10 +80,7 @@ func NewS3(o S3Options) (*S3, error) {
 	if err != nil {
 		return nil, fmt.Errorf("S3 endpoint %s: %w", endpoint.Host, err)
 	}
-	return &S3{
-		client: client, bucket: bucket, prefix: strings.Trim(path.Clean("/"+prefix), "/"), exactNames: o.ExactNames,
-		checksums: checksumChoice{logger: slog.New(slog.DiscardHandler)},
-	}, nil
+	return &S3{client: client, bucket: bucket, prefix: strings.Trim(path.Clean("/"+prefix), "/"), exactNames: o.ExactNames}, nil
 }
 
 func (s *S3) key(name string) string {

@@ -2,11 +2,8 @@ package objectstore
 
 import (
 	"bytes"
-	"cmp"
-	"log/slog"
 	"net/http"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -25,52 +22,29 @@ func verifyTrailer(body []byte) (data []byte, valid bool) {
 	}
 }
 
-func TestUploadsUseCRCOnlyIfTheStoreVerifiesIt(t *testing.T) {
-	for name, c := range map[string]struct {
-		trailer   func([]byte) ([]byte, bool)
-		refusals  int32 // of the first POST requests whose query has the parameter
-		parameter string
-		status    int // of those refusals; 400 by default
-		failures  int
-		crc       bool
-	}{
-		"verifies":           {trailer: verifyTrailer, crc: true},
-		"stores the framing": {trailer: func(body []byte) ([]byte, bool) { return body, true }},
-		"requires MD5":       {},
-		"lacks the option":   {trailer: verifyTrailer, refusals: 1, parameter: "uploads"},
-		"refuses at first":   {trailer: verifyTrailer, refusals: 2, parameter: "uploads", failures: 1, crc: true},
-		"cannot complete":    {trailer: verifyTrailer, refusals: 1, parameter: "uploadId", failures: 1},
-		"overloaded":         {trailer: verifyTrailer, refusals: int32(minio.MaxRetry), parameter: "uploadId", status: http.StatusServiceUnavailable, failures: 1, crc: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			var requests atomic.Int32
-			var crc atomic.Bool
-			server := &s3Server{trailer: c.trailer, intercept: func(w http.ResponseWriter, r *http.Request) bool {
-				if r.Method == http.MethodPut {
-					crc.Store(r.Header.Get("Content-MD5") == "")
-				}
-				if r.Method != http.MethodPost || !r.URL.Query().Has(c.parameter) || requests.Add(1) > c.refusals {
-					return false
-				}
-				refuse(w, cmp.Or(c.status, http.StatusBadRequest), "Refused", "")
-				return true
-			}}
-			s, data := subject{&Store{Backend: server.start(t, "us-east-1"), Timeout: timeout}, server.openUploads}, content(partBytes+1)
-			var logged strings.Builder
-			s.LogTo(slog.New(slog.NewTextHandler(&logged, nil)))
-			for n := range 2 {
-				if err := s.Upload(t.Context(), "object", bytes.NewReader(data)); (err != nil) != (n < c.failures) {
-					t.Fatalf("upload %d returned %v", n, err)
-				} else if err == nil {
-					s.expect(t, "object", data)
-				}
+func TestPartsHaveTheSelectedChecksum(t *testing.T) {
+	for name, want := range map[string]string{"": "Content-MD5", "md5": "Content-MD5", "crc32c": "X-Amz-Trailer"} {
+		var parts atomic.Int32
+		s := startS3(t, "us-east-1", func(_ http.ResponseWriter, r *http.Request) bool {
+			if r.Method == http.MethodPut && r.Header.Get(want) != "" {
+				parts.Add(1)
 			}
-			if s.expectOnly(t, "", "object"); crc.Load() != c.crc {
-				t.Errorf("the last part has a CRC: %t", crc.Load())
-			}
-			if n := strings.Count(logged.String(), "uploads use MD5"); n > 1 || (n == 0) != c.crc {
-				t.Errorf("the log has %d lines about MD5:\n%s", n, &logged)
-			}
+			return false
 		})
+		check(t, s.SetChecksum(name))
+		data := content(partBytes + 1)
+		check(t, s.Upload(t.Context(), "object", bytes.NewReader(data)))
+		if s.expect(t, "object", data); parts.Load() != 2 {
+			t.Errorf("%q: %d requests have the header %s, want 2", name, parts.Load(), want)
+		}
+	}
+}
+
+func TestInvalidChecksumIsRefused(t *testing.T) {
+	if startS3(t, "us-east-1", nil).SetChecksum("sha1") == nil {
+		t.Error("an unknown checksum is accepted")
+	}
+	if must(Open(t.TempDir(), "", nil, timeout))(t).SetChecksum("crc32c") == nil {
+		t.Error("a directory accepts a checksum")
 	}
 }

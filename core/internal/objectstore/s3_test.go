@@ -123,8 +123,8 @@ func TestUploadsDeclareBinaryContent(t *testing.T) {
 		return false
 	})
 	check(t, s.Upload(t.Context(), "parts", bytes.NewReader(content(partBytes+1))))
-	if check(t, s.Upload(t.Context(), "whole", bytes.NewReader(content(1)))); typed.Load() != 5 {
-		t.Errorf("%d of 5 requests have the content type; two test the checksum", typed.Load())
+	if check(t, s.Upload(t.Context(), "whole", bytes.NewReader(content(1)))); typed.Load() != 3 {
+		t.Errorf("%d of 3 requests have the content type", typed.Load())
 	}
 }
 

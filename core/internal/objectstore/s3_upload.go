@@ -4,9 +4,8 @@ import (
 	"context"
 	"crypto/md5"
 	"encoding/base64"
-	"encoding/binary"
+	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"net/http"
 	"sync"
@@ -24,6 +23,21 @@ const (
 	abortWait = 30 * time.Second
 )
 
+// SetChecksum selects how a store that is not in use yet verifies the parts of an upload: md5, which "" also selects, or
+// crc32c. CRC-32C takes less CPU time, but some stores refuse or ignore it.
+func (s *Store) SetChecksum(name string) error {
+	switch bucket, isS3 := s.Backend.(*S3); {
+	case name == "":
+	case name != "md5" && name != "crc32c":
+		return fmt.Errorf("the checksum must be md5 or crc32c, not %.20q", name)
+	case !isS3:
+		return errors.New("a checksum needs a location of the form s3://BUCKET/PREFIX")
+	default:
+		bucket.useCRC = name == "crc32c"
+	}
+	return nil
+}
+
 // Upload implements Backend. It sends one part at a time, so that a failed request can be retried from memory. The
 // library's own streamed upload is not used, because it ignores an io.ErrUnexpectedEOF from the source.
 func (s *S3) Upload(ctx context.Context, name string, data io.Reader) error {
@@ -33,20 +47,20 @@ func (s *S3) Upload(ctx context.Context, name string, data io.Reader) error {
 	if err != nil {
 		return err
 	}
-	if len(part.data) < partBytes {
-		return s.Put(ctx, name, part.data)
+	if len(part) < partBytes {
+		return s.Put(ctx, name, part)
 	}
-	u := multipartUpload{client: s.client, bucket: s.bucket, key: s.key(name), encryption: s.encryption}
-	if err := s.checksums.begin(ctx, &u, part.data); err != nil {
+	u := multipartUpload{client: s.client, bucket: s.bucket, key: s.key(name), encryption: s.encryption, crc: s.useCRC}
+	if err := u.begin(ctx); err != nil {
 		return err
 	}
-	for err == nil && len(part.data) > 0 {
+	for err == nil && len(part) > 0 {
 		if err = u.add(ctx, part); err == nil {
 			part, err = readPart(data, buffer[:])
 		}
 	}
 	if err == nil {
-		err = s.checksums.complete(ctx, &u)
+		err = u.complete(ctx)
 	}
 	if err != nil {
 		u.abort(ctx)
@@ -56,26 +70,20 @@ func (s *S3) Upload(ctx context.Context, name string, data io.Reader) error {
 
 var partBuffers = sync.Pool{New: func() any { return new([partBytes]byte) }}
 
-// uploadPart is the content of one request.
-type uploadPart struct {
-	data []byte
-	crc  uint32 // CRC-32C
-}
-
 // readPart fills less than the buffer only at the end of data. io.ReadFull would report that as io.ErrUnexpectedEOF,
 // which data may also return.
-func readPart(data io.Reader, buffer []byte) (p uploadPart, _ error) {
-	const cachedBytes = 128 << 10 // the checksum of so many bytes reads them from the processor's cache
-	for size := 0; size < len(buffer); size = len(p.data) {
-		n, err := data.Read(buffer[size:min(size+cachedBytes, len(buffer))])
-		p = uploadPart{buffer[:size+n], crc32.Update(p.crc, castagnoli, buffer[size:size+n])}
+func readPart(data io.Reader, buffer []byte) ([]byte, error) {
+	size := 0
+	for size < len(buffer) {
+		n, err := data.Read(buffer[size:])
+		size += n
 		if err == io.EOF { // a wrapped EOF is a failure of the source
 			break
 		} else if err != nil {
-			return uploadPart{}, err
+			return nil, err
 		}
 	}
-	return p, nil
+	return buffer[:size], nil
 }
 
 // multipartUpload is an object that is invisible until it is complete.
@@ -100,7 +108,7 @@ func (u *multipartUpload) begin(ctx context.Context) error {
 }
 
 // add sends the next part. The server checks it against its checksum.
-func (u *multipartUpload) add(ctx context.Context, p uploadPart) error {
+func (u *multipartUpload) add(ctx context.Context, data []byte) error {
 	if len(u.parts) == maxParts {
 		return fmt.Errorf("the object exceeds the limit of %d MiB; split it", maxParts*(partBytes>>20))
 	}
@@ -110,18 +118,17 @@ func (u *multipartUpload) add(ctx context.Context, p uploadPart) error {
 		// Without a type, SeaweedFS compresses a part that begins with text, and decompresses all of it for each range read.
 		CustomHeader: http.Header{"Content-Type": {"application/octet-stream"}},
 	}
-	pieces := [][]byte{p.data}
-	if u.crc { // SeaweedFS ignores it in a header
-		done.ChecksumCRC32C = base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, p.crc))
-		pieces = withTrailer(&o, p.data, minio.ChecksumCRC32C.Key(), done.ChecksumCRC32C)
+	if u.crc {
+		done.ChecksumCRC32C = minio.ChecksumCRC32C.ChecksumBytes(data).Encoded()
+		o.Trailer = http.Header{minio.ChecksumCRC32C.Key(): {done.ChecksumCRC32C}} // SeaweedFS ignores it in a header
 	} else {
-		digest := md5.Sum(p.data)
+		digest := md5.Sum(data)
 		o.Md5Base64 = base64.StdEncoding.EncodeToString(digest[:])
 	}
 	return u.client.do(func(c *minio.Core) error {
-		body := lend(pieces...)
+		body := lend(data)
 		defer body.revoke()
-		part, err := c.PutObjectPart(ctx, u.bucket, u.key, u.id, done.PartNumber, body, body.size, o)
+		part, err := c.PutObjectPart(ctx, u.bucket, u.key, u.id, done.PartNumber, body, int64(len(data)), o)
 		if done.ETag = part.ETag; err == nil {
 			u.parts = append(u.parts, done)
 		}

@@ -27,8 +27,6 @@ type s3Server struct {
 	step func()
 	// intercept may respond instead of the store, and then returns true.
 	intercept func(http.ResponseWriter, *http.Request) bool
-	// trailer returns the content of a body that has a trailer, and whether it is accepted. Without it, none is.
-	trailer func(body []byte) ([]byte, bool)
 
 	mu      sync.Mutex
 	objects map[string][]byte
@@ -68,8 +66,8 @@ func (s *s3Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	digest := md5.Sum(body)
 	valid := r.Method != http.MethodPut || r.Header.Get("Content-MD5") == base64.StdEncoding.EncodeToString(digest[:])
-	if r.Header.Get("X-Amz-Trailer") != "" && s.trailer != nil {
-		body, valid = s.trailer(body)
+	if r.Header.Get("X-Amz-Trailer") != "" {
+		body, valid = verifyTrailer(body)
 	}
 	if !valid {
 		refuse(w, http.StatusBadRequest, "BadDigest", "")

@@ -102,6 +102,7 @@ type Config struct {
 	TierStore, TierEndpoint string
 	TierEncryption          string
 	TierKMSKeyID            string
+	TierChecksum            string
 	TierTimeout             time.Duration
 	TierCacheBytes          Bytes
 	TierUploadRate          Bytes // per second; 0: no limit

@@ -89,7 +89,7 @@ func TestEveryFaultIsReportedAtOnce(t *testing.T) {
 		"--kafka-listener", "x",
 		"--kafka", "x", "--advertise-kafka", "0.0.0.0:9092", "--kafka-partitions", "0", "--kafka-rebalance-delay", "-1s",
 		"--tier-endpoint", "x", "--tier-timeout", "0s", "--tier-cache", "1", "--tier-upload-rate", "1",
-		"--tier-encryption", "kms", "--tier-kms-key-id", "x", "--allow-aws-identity", "x",
+		"--tier-encryption", "kms", "--tier-kms-key-id", "x", "--tier-checksum", "md5", "--allow-aws-identity", "x",
 		"--cluster-size", "-1", "--min-replication", "101", "--replace-after", "1ms", "--hold-format-version", "19",
 		"--auth=x", "--admin-token-file", "x", "--module-keys", "x", "--secret-key-file", ".", "--oidc-issuer", "x", "--oidc-ca", "x", "--oidc-subject-claim", "")
 	if err == nil {
