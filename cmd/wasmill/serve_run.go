@@ -156,7 +156,7 @@ func awaitEnd(ctx context.Context, cfg config.Config, b *broker.Broker, served <
 	case <-b.Removed():
 		return openError(broker.ErrRemoved, cfg)
 	case <-b.Stale():
-		return openError(broker.Operations{Broker: b}.StaleCause(), cfg)
+		return openError(b.StaleCause(), cfg)
 	}
 }
 
@@ -192,14 +192,14 @@ func watch(tel *telemetry.Telemetry, memory *admission.Controller, b *broker.Bro
 	})
 	tel.RegisterNames(b.Knows)
 	tel.RegisterAccounts(b.Accounts)
-	telemetry.Links{Telemetry: tel}.Register(broker.Links{Broker: b}.Local)
-	telemetry.Links{Telemetry: tel}.RegisterStranded(broker.Links{Broker: b}.Stranded)
-	telemetry.Tiers{Telemetry: tel}.Register(broker.Tiers{Broker: b}.Replicas, b.TierFigures)
-	telemetry.Backups{Telemetry: tel}.Register(broker.NewBackups(b).Last)
+	tel.RegisterLinks(b.LocalLinks)
+	tel.RegisterStranded(b.LocalStranded)
+	tel.RegisterTiers(b.TierReplicas, b.TierFigures)
+	tel.RegisterBackups(broker.NewBackups(b).Last)
 	tel.RegisterTables(b.TableCopies)
 	tel.RegisterConnectors(broker.Connectors{Broker: b}.Local)
-	telemetry.Sinks{Telemetry: tel}.Register(broker.Sinks{Broker: b}.Figures)
-	telemetry.Sources{Telemetry: tel}.Register(broker.Sources{Broker: b}.Counts)
+	tel.RegisterSinks(b.SinkFigures)
+	tel.RegisterSources(b.SourceCounts)
 	tel.RegisterDerivations(func() []api.Derivation {
 		list, err := b.AllDerivations(context.Background())
 		if err != nil {

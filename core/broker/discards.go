@@ -9,12 +9,8 @@ import (
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 )
 
-// Discards acknowledges discarded records. The account then reports no problem until another record is discarded.
-type Discards struct{ Broker *Broker }
-
 // AcknowledgePipeline acknowledges the records that a topic's write pipeline has discarded.
-func (d Discards) AcknowledgePipeline(ctx context.Context, topic string) error {
-	b := d.Broker
+func (b *Broker) AcknowledgePipeline(ctx context.Context, topic string) error {
 	if err := b.guard.Allow(ctx, auth.Alter, auth.Pipeline.Named(topic)); err != nil {
 		return err
 	}
@@ -27,8 +23,7 @@ func (d Discards) AcknowledgePipeline(ctx context.Context, topic string) error {
 }
 
 // AcknowledgeView acknowledges the records that a view has discarded.
-func (d Discards) AcknowledgeView(ctx context.Context, name string) error {
-	b := d.Broker
+func (b *Broker) AcknowledgeView(ctx context.Context, name string) error {
 	if err := b.guard.Allow(ctx, auth.Alter, auth.View.Named(name)); err != nil {
 		return err
 	}
@@ -41,9 +36,9 @@ func (d Discards) AcknowledgeView(ctx context.Context, name string) error {
 }
 
 // SkipInView makes a view omit a record at which it would stop its readers.
-func (d Discards) SkipInView(ctx context.Context, name string, skip api.ViewSkip) error {
-	if err := d.Broker.guard.Allow(ctx, auth.Alter, auth.View.Named(name)); err != nil {
+func (b *Broker) SkipInView(ctx context.Context, name string, skip api.ViewSkip) error {
+	if err := b.guard.Allow(ctx, auth.Alter, auth.View.Named(name)); err != nil {
 		return err
 	}
-	return d.Broker.transforms.SkipInView(ctx, name, skip)
+	return b.transforms.SkipInView(ctx, name, skip)
 }

@@ -15,40 +15,36 @@ import (
 	"github.com/wasmill/wasmill/core/transform"
 )
 
-// Flow describes how the resources of a broker's cluster are connected.
-type Flow struct{ Broker *Broker }
-
-// Describe returns the resources that the caller may describe, and the edges between them.
-func (f Flow) Describe(ctx context.Context) (*api.Flow, error) {
-	b := f.Broker
+// Flow returns the resources that the caller may describe, and the edges between them.
+func (b *Broker) Flow(ctx context.Context) (*api.Flow, error) {
 	if err := b.guard.Authenticated(ctx); err != nil {
 		return nil, err
 	}
-	_, graph, incomplete := f.graph(ctx)
+	_, graph, incomplete := b.flowGraph(ctx)
 	described := b.redact.Flow(ctx, graph)
 	described.Incomplete = incomplete
 	return described, nil
 }
 
-// Check is Describe with the problems of the stages that the caller may read.
-func (f Flow) Check(ctx context.Context) (*api.Flow, error) {
-	described, err := f.Describe(ctx)
+// CheckFlow is Flow with the problems of the stages that the caller may read.
+func (b *Broker) CheckFlow(ctx context.Context) (*api.Flow, error) {
+	described, err := b.Flow(ctx)
 	if err != nil {
 		return nil, err
 	}
-	described.Problems = f.mistakes(ctx)
+	described.Problems = b.flowMistakes(ctx)
 	return described, nil
 }
 
-func (f Flow) mistakes(ctx context.Context) []api.FlowProblem {
-	ctx, tab := f.Broker.quotas.Open(ctx)
+func (b *Broker) flowMistakes(ctx context.Context) []api.FlowProblem {
+	ctx, tab := b.quotas.Open(ctx)
 	defer tab.ChargeFuel()
-	return f.Broker.checker.Problems(ctx)
+	return b.checker.Problems(ctx)
 }
 
-// graph returns the newest image, its graph with the queues, and why those are missing if they are.
-func (f Flow) graph(ctx context.Context) (_ *metadata.Image, _ *flow.Graph, incomplete string) {
-	image, graph, err := f.Broker.flowWithQueues(ctx)
+// flowGraph returns the newest image, its graph with the queues, and why those are missing if they are.
+func (b *Broker) flowGraph(ctx context.Context) (_ *metadata.Image, _ *flow.Graph, incomplete string) {
+	image, graph, err := b.flowWithQueues(ctx)
 	if err != nil {
 		incomplete = errcode.From(err).Detail
 	}
@@ -69,9 +65,8 @@ func (s *services) flowWithQueues(ctx context.Context) (*metadata.Image, *flow.G
 	return image, builder.Graph(), err
 }
 
-// Copies lists the places that hold a field of a topic, or its whole records if field is empty.
-func (f Flow) Copies(ctx context.Context, topic, field string) (*api.FieldCopies, error) {
-	b := f.Broker
+// FieldCopies lists the places that hold a field of a topic, or its whole records if field is empty.
+func (b *Broker) FieldCopies(ctx context.Context, topic, field string) (*api.FieldCopies, error) {
 	if err := b.guard.Allow(ctx, auth.Describe, auth.Topic.Named(topic)); err != nil {
 		return nil, err
 	}
@@ -81,7 +76,7 @@ func (f Flow) Copies(ctx context.Context, topic, field string) (*api.FieldCopies
 	if err := b.writer.Fresh.Refresh(ctx); err != nil { // a resource that another broker has acknowledged counts
 		return nil, err
 	}
-	image, graph, noQueues := f.graph(ctx)
+	image, graph, noQueues := b.flowGraph(ctx)
 	q := copies.Query{Image: image, Graph: graph, Topic: image.Topic(topic)}
 	if q.Topic == nil {
 		return nil, errcode.New(errcode.UnknownTopicOrPartition, "there is no topic %.255q; for a view, specify its topic", topic)

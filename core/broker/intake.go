@@ -8,20 +8,17 @@ import (
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 )
 
-// Intake lets a listener report the writes that it delays itself. That time does not count toward idle timeouts.
-type Intake struct{ Broker *Broker }
-
-// Refused reports the error of a write whose body could not be read. It ignores a caller that may not write to the topic.
-func (i Intake) Refused(ctx context.Context, topic string, number int32, err error) {
-	if b := i.Broker; b != nil && b.guard.Permits(ctx, auth.Write, auth.Topic.Named(topic)) {
+// NoteRefusedWrite reports the error of a write whose body could not be read. It ignores a caller that may not write to the topic.
+func (b *Broker) NoteRefusedWrite(ctx context.Context, topic string, number int32, err error) {
+	if b.guard.Permits(ctx, auth.Write, auth.Topic.Named(topic)) {
 		write := b.delays.Begin(topic)
 		defer write.End()
 		write.Note(number, err)
 	}
 }
 
-// Waiting reports for how long a write, whose topics are not read yet, has been waiting for memory.
-func (i Intake) Waiting(waited time.Duration) { i.Broker.delays.Block(waited) }
+// NoteWaitingWrite reports for how long a write, whose topics are not read yet, has been waiting for memory.
+func (b *Broker) NoteWaitingWrite(waited time.Duration) { b.delays.Block(waited) }
 
 // watchWrite runs an authorized write to a partition or AnyPartition, and notes its delays.
 func watchWrite(delays *intake.Delays, topic string, number int32, run func() (*ProduceResult, error)) (*ProduceResult, error) {

@@ -19,12 +19,8 @@ func (a *assembly) composeLinks() {
 	connectors.Register[api.LinkSpec, link.Report, api.LinkStatus](a.connectors, api.KindLink, a.links)
 }
 
-// Links has the operations that only links have. See Connectors for the others.
-type Links struct{ Broker *Broker }
-
-// Promote makes linked topics writable. It needs alter and describe_configs on the link, and alter on each topic.
-func (l Links) Promote(ctx context.Context, name string, request api.LinkPromotion) (*api.LinkPromoted, error) {
-	b := l.Broker
+// PromoteLink makes linked topics writable. It needs alter and describe_configs on the link, and alter on each topic.
+func (b *Broker) PromoteLink(ctx context.Context, name string, request api.LinkPromotion) (*api.LinkPromoted, error) {
 	for _, op := range []auth.Operation{auth.Alter, auth.DescribeConfigs} { // its warnings describe the source
 		if err := b.guard.Allow(ctx, op, auth.Link.Named(name)); err != nil {
 			return nil, err
@@ -42,10 +38,9 @@ func (l Links) Promote(ctx context.Context, name string, request api.LinkPromoti
 	return promotion.Run(ctx)
 }
 
-// Save copies the stranded records of a promoted topic into a new topic. It needs what a promotion needs, read on the
+// SaveStranded copies the stranded records of a promoted topic into a new topic. It needs what a promotion needs, read on the
 // promoted topic, and create and write on the new one.
-func (l Links) Save(ctx context.Context, name string, request api.LinkSave) (*api.LinkSaved, error) {
-	b := l.Broker
+func (b *Broker) SaveStranded(ctx context.Context, name string, request api.LinkSave) (*api.LinkSaved, error) {
 	var err error
 	need := func(r auth.Resource, ops ...auth.Operation) {
 		for _, op := range ops {
@@ -66,8 +61,8 @@ func (l Links) Save(ctx context.Context, name string, request api.LinkSave) (*ap
 	return b.links.Save(ctx, name, request)
 }
 
-// Stranded returns, by link, the stranded records that this broker has counted, for metrics. It is not authorized.
-func (l Links) Stranded() map[string][]api.StrandedRecords { return l.Broker.links.LocalStranded() }
+// LocalStranded returns, by link, the stranded records that this broker has counted, for metrics. It is not authorized.
+func (b *Broker) LocalStranded() map[string][]api.StrandedRecords { return b.links.LocalStranded() }
 
-// Local returns, by link, the partitions that this broker leads, for metrics. It is not authorized.
-func (l Links) Local() map[string][]api.LinkedTopic { return l.Broker.links.Local() }
+// LocalLinks returns, by link, the partitions that this broker leads, for metrics. It is not authorized.
+func (b *Broker) LocalLinks() map[string][]api.LinkedTopic { return b.links.Local() }

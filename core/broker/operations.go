@@ -16,30 +16,27 @@ import (
 // ErrCopiedApart is an ErrStale after which the broker should wait for a joint recovery; see offline.RecoveryRequest.
 var ErrCopiedApart = witness.ErrCopiedApart
 
-// Operations are the changes of a whole cluster that cannot be undone.
-type Operations struct{ Broker *Broker }
-
 // Finalize raises the format version to that of this release, after which no broker can be downgraded.
-func (o Operations) Finalize(ctx context.Context) (*api.Finalized, error) {
-	if err := o.Broker.guard.Allow(ctx, auth.Alter, auth.TheCluster); err != nil {
+func (b *Broker) Finalize(ctx context.Context) (*api.Finalized, error) {
+	if err := b.guard.Allow(ctx, auth.Alter, auth.TheCluster); err != nil {
 		return nil, err
 	}
-	request.LogCall(ctx, o.Broker.logger, "finalization requested")
-	return cluster.Finalizer{Cluster: o.Broker.cluster}.Finalize(ctx)
+	request.LogCall(ctx, b.logger, "finalization requested")
+	return cluster.Finalizer{Cluster: b.cluster}.Finalize(ctx)
 }
 
 // TakeOver declares that the cluster replaces its original and all other copies. Without force, it refuses to
 // replace an original that uses the tier store without a claim.
-func (o Operations) TakeOver(ctx context.Context, force bool) (*api.TakenOver, error) {
-	if err := o.Broker.guard.Allow(ctx, auth.Alter, auth.TheCluster); err != nil {
+func (b *Broker) TakeOver(ctx context.Context, force bool) (*api.TakenOver, error) {
+	if err := b.guard.Allow(ctx, auth.Alter, auth.TheCluster); err != nil {
 		return nil, err
 	}
-	request.LogCall(ctx, o.Broker.logger, "take-over requested")
-	return o.Broker.custody.TakeOver(ctx, force)
+	request.LogCall(ctx, b.logger, "take-over requested")
+	return b.custody.TakeOver(ctx, force)
 }
 
-// StaleCause returns ErrStale or ErrCopiedApart once Broker.Stale is closed.
-func (o Operations) StaleCause() error { return o.Broker.member.StaleCause() }
+// StaleCause returns ErrStale or ErrCopiedApart once Stale is closed.
+func (b *Broker) StaleCause() error { return b.member.StaleCause() }
 
 // openOrigin treats a simulated file system as an original, because its files have no identity.
 func (a *assembly) openOrigin() {

@@ -15,12 +15,8 @@ import (
 // parallelPipelines bounds the descriptions of pipelines in progress, each of which asks all brokers.
 const parallelPipelines = 16
 
-// Problems reports what needs an operator's attention in a broker's cluster.
-type Problems struct{ Broker *Broker }
-
-// List returns the problems of the given kinds, or of all kinds, in the resources that the caller may describe.
-func (p Problems) List(ctx context.Context, kinds ...api.ProblemKind) ([]api.ResourceProblem, error) {
-	b := p.Broker
+// Problems returns the problems of the given kinds, or of all kinds, in the resources that the caller may describe.
+func (b *Broker) Problems(ctx context.Context, kinds ...api.ProblemKind) ([]api.ResourceProblem, error) {
 	seesCluster := b.guard.Permits(ctx, auth.Describe, auth.TheCluster)
 	var err error
 	if seesCluster {
@@ -40,16 +36,15 @@ func (p Problems) List(ctx context.Context, kinds ...api.ProblemKind) ([]api.Res
 			}
 			return b.cluster.Cluster(ctx)
 		},
-		Mistakes:   func(ctx context.Context) ([]api.FlowProblem, error) { return Flow(p).mistakes(ctx), nil },
-		Connectors: func(ctx context.Context) ([]api.AnyConnector, error) { return Connectors(p).List(ctx, "") },
-		Encryption: b.security.SecretEncryption, Topics: b.Topics, Topic: b.Topic, Tables: Tables(p).List,
-		Derivations: b.Derivations, Views: b.Views, Pipelines: p.pipelines, Queues: b.Queues,
+		Mistakes:   func(ctx context.Context) ([]api.FlowProblem, error) { return b.flowMistakes(ctx), nil },
+		Connectors: func(ctx context.Context) ([]api.AnyConnector, error) { return Connectors{b}.List(ctx, "") },
+		Encryption: b.security.SecretEncryption, Topics: b.Topics, Topic: b.Topic, Tables: b.Tables,
+		Derivations: b.Derivations, Views: b.Views, Pipelines: b.pipelines, Queues: b.Queues,
 	}, kinds...)
 }
 
 // pipelines describes the write pipelines that the caller may describe.
-func (p Problems) pipelines(ctx context.Context) (all []api.Pipeline, _ error) {
-	b := p.Broker
+func (b *Broker) pipelines(ctx context.Context) (all []api.Pipeline, _ error) {
 	stored := slices.DeleteFunc(b.meta.Image().Pipelines(), func(s *metadata.Pipeline) bool {
 		return !b.guard.Permits(ctx, auth.Describe, auth.Pipeline.Named(s.Topic))
 	})

@@ -16,8 +16,5 @@ func (a *assembly) composeSinks() {
 	connectors.Register(a.connectors, api.KindSink, connectors.Kind[api.SinkSpec, []api.SinkPartition, api.SinkStatus](a.sinks))
 }
 
-// Sinks reports on the sinks of a broker. Connectors administers them.
-type Sinks struct{ Broker *Broker }
-
-// Figures returns the work of each sink on this broker, for metrics. It is not authorized.
-func (s Sinks) Figures() []sink.Figures { return s.Broker.sinks.Figures() }
+// SinkFigures returns the work of each sink on this broker, for metrics. It is not authorized.
+func (b *Broker) SinkFigures() []sink.Figures { return b.sinks.Figures() }

@@ -11,9 +11,6 @@ import (
 	"github.com/wasmill/wasmill/core/record"
 )
 
-// Sources receives the webhooks of a broker's sources. Connectors administers them.
-type Sources struct{ Broker *Broker }
-
 func (a *assembly) composeSources() {
 	a.sourceCounts = &sources.Counts{Image: a.guard.Image}
 	connectors.Register(a.connectors, api.KindSource, sources.Kind{
@@ -21,21 +18,15 @@ func (a *assembly) composeSources() {
 	})
 }
 
-// Receive is Handle without the reply that some senders need.
-func (s Sources) Receive(ctx context.Context, source string, r webhook.Request) (api.WebhookResult, error) {
-	outcome, err := s.Handle(ctx, source, r)
-	return outcome.Result, err
-}
-
-// Handle verifies a webhook and stores it with the permissions and quotas of the source's creator. The request's
+// ReceiveWebhook verifies a webhook and stores it with the permissions and quotas of the source's creator. The request's
 // signature is its only credential: the caller of ctx is ignored.
-func (s Sources) Handle(ctx context.Context, source string, r webhook.Request) (webhook.Outcome, error) {
-	receiver := sources.Receiver{Connectors: s.Broker.connectors, Counts: s.Broker.sourceCounts, Write: s.write}
+func (b *Broker) ReceiveWebhook(ctx context.Context, source string, r webhook.Request) (webhook.Outcome, error) {
+	receiver := sources.Receiver{Connectors: b.connectors, Counts: b.sourceCounts, Write: b.writeWebhook}
 	return receiver.Receive(ctx, source, r)
 }
 
-func (s Sources) write(ctx context.Context, topic, key string, rec record.Record) (*ProduceResult, error) {
-	b, recs := s.Broker, []InputRecord{{Record: rec, Partition: AnyPartition}}
+func (b *Broker) writeWebhook(ctx context.Context, topic, key string, rec record.Record) (*ProduceResult, error) {
+	recs := []InputRecord{{Record: rec, Partition: AnyPartition}}
 	if err := b.quotas.Admit(ctx, access.Produce); err != nil {
 		return nil, err
 	}
@@ -52,5 +43,5 @@ func (s Sources) write(ctx context.Context, topic, key string, rec record.Record
 	})
 }
 
-// Counts returns this broker's counts of each source by name. It is for metrics, and is not authorized.
-func (s Sources) Counts() map[string]api.SourceStatus { return s.Broker.sourceCounts.ByName() }
+// SourceCounts returns this broker's counts of each source by name. It is for metrics, and is not authorized.
+func (b *Broker) SourceCounts() map[string]api.SourceStatus { return b.sourceCounts.ByName() }

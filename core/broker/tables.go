@@ -15,12 +15,8 @@ import (
 	"github.com/wasmill/wasmill/core/transform"
 )
 
-// Tables describes the lookup tables of a broker's cluster, and reads their rows.
-type Tables struct{ Broker *Broker }
-
-// List returns the tables that stored stages use and whose topics the caller may describe, by name.
-func (t Tables) List(ctx context.Context) ([]api.Table, error) {
-	b := t.Broker
+// Tables returns the tables that stored stages use and whose topics the caller may describe, by name.
+func (b *Broker) Tables(ctx context.Context) ([]api.Table, error) {
 	all, err := access.List(ctx, b.guard, auth.Topic, b.tables.List, func(x api.Table) string { return x.Name })
 	for n := range all {
 		b.redact.Table(ctx, &all[n])
@@ -28,9 +24,8 @@ func (t Tables) List(ctx context.Context) ([]api.Table, error) {
 	return all, err
 }
 
-// Describe returns one table. It needs describe on its topic.
-func (t Tables) Describe(ctx context.Context, name string) (*api.Table, error) {
-	b := t.Broker
+// Table returns one table. It needs describe on its topic.
+func (b *Broker) Table(ctx context.Context, name string) (*api.Table, error) {
 	if err := b.guard.Allow(ctx, auth.Describe, auth.Topic.Named(name)); err != nil {
 		return nil, err
 	}
@@ -46,8 +41,7 @@ type Row = tables.Row
 
 // Row reads a compacted topic, or a view of one, by key. It needs read on that name. The error for a key without a row is
 // UNKNOWN_ROW.
-func (t Tables) Row(ctx context.Context, name string, key []byte) (*Row, error) {
-	b := t.Broker
+func (b *Broker) Row(ctx context.Context, name string, key []byte) (*Row, error) {
 	ctx, tab := b.quotas.Open(ctx)
 	defer tab.ChargeFuel()
 	if err := b.guard.AllowSource(ctx, auth.Read, name); err != nil {

@@ -27,7 +27,6 @@ type Controller struct {
 	options   Options
 	machine   *machine
 	replica   *replica.Replica
-	barrier   replica.ReadBarrier
 	log       syncedLog
 	snapshots *snapshot.Store
 	close     func() error
@@ -79,7 +78,6 @@ func (c *Controller) open() (err error) {
 	if err != nil {
 		return err
 	}
-	c.barrier.Replica = c.replica
 	if err := vfs.MkdirAllSynced(o.FS, o.Dir); err != nil {
 		return err
 	}

@@ -123,7 +123,7 @@ func (f *Format) raiseFor(ctx context.Context, command metadata.Command) error {
 			metadata.Kind(command), needs, len(members), image.AgreedVersion())
 	}
 	if f.check(command) != nil { // the leader's image may be outdated
-		if err := c.barrier.Await(ctx, "check the format version"); err != nil {
+		if err := c.replica.ReadBarrier(ctx, "check the format version"); err != nil {
 			return err
 		}
 		if err := f.check(command); err != nil {

@@ -45,7 +45,7 @@ func (c *Controller) Serve(ctx context.Context, entry []byte) ([]byte, error) {
 
 func (c *Controller) serve(ctx context.Context, entry []byte) (metadata.Result, error) {
 	if len(entry) == 0 {
-		return metadata.Result{}, c.barrier.Await(ctx, opRefresh)
+		return metadata.Result{}, c.replica.ReadBarrier(ctx, opRefresh)
 	}
 	e, err := metadata.DecodeEntry(entry)
 	if err != nil {
@@ -95,7 +95,7 @@ const opRefresh = "refresh the metadata"
 func (c *Controller) Refresh(ctx context.Context) error {
 	return c.atLeader(ctx, opRefresh, func(leader raft.ServerID) error {
 		if leader == c.options.ID {
-			return c.barrier.Await(ctx, opRefresh)
+			return c.replica.ReadBarrier(ctx, opRefresh)
 		}
 		_, err := c.ask(ctx, opRefresh, leader, nil, true)
 		return err

@@ -91,7 +91,7 @@ func (c *Controller) executeRetired(
 ) (metadata.Result, error) {
 	if _, _, err := metadata.Apply(c.Image(), metadata.Entry{At: c.options.Now(), Command: command}); err != nil {
 		// The image may be an old one. If the newest accepts the command, the vote must still go first.
-		if err := c.barrier.Await(ctx, "check broker "+id); err != nil {
+		if err := c.replica.ReadBarrier(ctx, "check broker "+id); err != nil {
 			return metadata.Result{}, err
 		}
 		if _, _, err := metadata.Apply(c.Image(), metadata.Entry{At: c.options.Now(), Command: command}); err != nil {

@@ -90,7 +90,7 @@ type dataPath interface {
 }
 
 func recordRoutes(o Options, b *broker.Broker, data dataPath, renderer records.Renderer) []*wire.Route {
-	producer := records.Producer{Broker: data, Transactions: b, Intake: broker.Intake{Broker: b}, Now: o.Now}
+	producer := records.Producer{Broker: b, Writer: data, Now: o.Now}
 	reader := &records.Reader{Broker: data, Renderer: renderer, Logger: o.Logger}
 	return []*wire.Route{
 		{Method: post, Pattern: topicPath + "/records", Handle: producer.Produce, Produces: true, Query: true},
@@ -204,20 +204,20 @@ func transformRoutes(b *broker.Broker) []*wire.Route {
 }
 
 func tableRoutes(b *broker.Broker) []*wire.Route {
-	h := admin.Tables{Broker: broker.Tables{Broker: b}}
+	h := admin.Tables{Broker: b}
 	return []*wire.Route{
-		{Method: get, Pattern: "/v1/flow", Handle: admin.Flow{Broker: broker.Flow{Broker: b}}.Describe, Query: true},
-		{Method: get, Pattern: "/v1/topics/{topic}/copies", Handle: admin.Flow{Broker: broker.Flow{Broker: b}}.Copies, Query: true},
+		{Method: get, Pattern: "/v1/flow", Handle: admin.Flow{Broker: b}.Describe, Query: true},
+		{Method: get, Pattern: "/v1/topics/{topic}/copies", Handle: admin.Flow{Broker: b}.Copies, Query: true},
 		{Method: get, Pattern: "/v1/tables", Handle: h.List},
 		{Method: get, Pattern: "/v1/tables/{topic}", Handle: h.Describe},
-		{Method: get, Pattern: "/v1/tables/{topic}/row", Handle: records.Rows{Broker: broker.Tables{Broker: b}}.Get, Waits: true, Query: true},
+		{Method: get, Pattern: "/v1/tables/{topic}/row", Handle: records.Rows{Broker: b}.Get, Waits: true, Query: true},
 	}
 }
 
 func connectorRoutes(b *broker.Broker) []*wire.Route {
 	connectors := broker.Connectors{Broker: b}
 	all := []*wire.Route{{Method: get, Pattern: "/v1/connectors", Handle: admin.Connectors{Broker: connectors}.List}}
-	links := admin.Links{Broker: broker.Links{Broker: b}}
+	links := admin.Links{Broker: b}
 	all = append(all, &wire.Route{Method: post, Pattern: "/v1/links/{link}/promote", Handle: links.Promote},
 		&wire.Route{Method: post, Pattern: "/v1/links/{link}/save", Handle: links.Save})
 	for _, kind := range []api.ConnectorKind{api.KindLink, api.KindSink, api.KindSource} {
@@ -235,7 +235,7 @@ func connectorRoutes(b *broker.Broker) []*wire.Route {
 }
 
 func webhookRoutes(o Options, b *broker.Broker) []*wire.Route {
-	h := webhook.Receiver{Sources: broker.Sources{Broker: b}, Now: o.Now}
+	h := webhook.Receiver{Broker: b, Now: o.Now}
 	return []*wire.Route{
 		{Method: post, Pattern: api.WebhookPath + "{source}", Handle: h.Receive, Public: true, Signed: true, Query: true},
 	}
@@ -270,7 +270,7 @@ func clusterRoutes(o Options, b *broker.Broker) []*wire.Route {
 }
 
 func problemRoutes(b *broker.Broker) []*wire.Route {
-	h := admin.Problems{Broker: broker.Problems{Broker: b}}
+	h := admin.Problems{Broker: b}
 	return []*wire.Route{{Method: get, Pattern: "/v1/problems", Handle: h.List, Query: true}}
 }
 
@@ -290,7 +290,7 @@ func backupRoutes(b *broker.Broker) []*wire.Route {
 }
 
 func discardRoutes(b *broker.Broker) []*wire.Route {
-	h := admin.Discards{Broker: broker.Discards{Broker: b}}
+	h := admin.Discards{Broker: b}
 	return []*wire.Route{
 		{Method: post, Pattern: topicPath + "/pipeline/acknowledge", Handle: h.AcknowledgePipeline},
 		{Method: post, Pattern: "/v1/views/{view}/acknowledge", Handle: h.AcknowledgeView},
@@ -311,7 +311,7 @@ func deploymentRoutes(b *broker.Broker) []*wire.Route {
 }
 
 func lifecycleRoutes(b *broker.Broker) []*wire.Route {
-	h := admin.Lifecycle{Broker: broker.Operations{Broker: b}}
+	h := admin.Lifecycle{Broker: b}
 	return []*wire.Route{
 		{Method: post, Pattern: "/v1/cluster/finalize", Handle: h.Finalize},
 		{Method: post, Pattern: "/v1/cluster/take-over", Handle: h.TakeOver, Query: true},

@@ -58,8 +58,8 @@ func Apply(image *Image, e Entry) (*Image, Result, error) {
 		return image, result, nil
 	}
 	next.version++
-	History{image}.keepRoutes(&next)
-	next.history = History{image}.after(&next)
+	image.keepRoutes(&next)
+	next.history = image.historyAfter(&next)
 	result.Version = next.version
 	return &next, result, nil
 }

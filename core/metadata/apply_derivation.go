@@ -106,7 +106,7 @@ func (c AlterDerivation) apply(next *Image, at time.Time) (Result, error) {
 		if _, err := ParseStart(c.StartFrom); err != nil {
 			return Result{}, err
 		}
-		shuffles{next}.forget(old)
+		next.forgetShuffle(old)
 		if d.FirstID == 0 && next.AgreedVersion() >= WatermarkVersion {
 			d.FirstID = old.ID
 		}
@@ -114,7 +114,7 @@ func (c AlterDerivation) apply(next *Image, at time.Time) (Result, error) {
 		d.SourcePartitions, d.Removed, d.Skips, d.OrderedLate = next.topics.Get(d.Topic).Partitions, nil, nil, false
 		next.nextDerived++
 		d.beginInputs(next)
-		if err := (shuffles{next}).replay(c.Grouping, old, &d); err != nil {
+		if err := next.replayShuffle(c.Grouping, old, &d); err != nil {
 			return Result{}, err
 		}
 	}

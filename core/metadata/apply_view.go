@@ -139,7 +139,7 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 		}
 	}
 	d.Version = next.count(countDerivation, c.Name)
-	if err := (shuffles{next}).update(c.Grouping, old, d, current); err != nil {
+	if err := next.updateShuffle(c.Grouping, old, d, current); err != nil {
 		return Result{}, err
 	}
 	next.putDerivation(d)
@@ -263,7 +263,7 @@ func (c DeleteDerivation) apply(next *Image, _ time.Time) (Result, error) {
 		return Result{}, errcode.New(errcode.UnknownDerivation, "there is no derivation %q", clip(c.Name))
 	}
 	next.derivations = next.derivations.Without(c.Name)
-	shuffles{next}.forget(d)
+	next.forgetShuffle(d)
 	return Result{Changed: true, Derivation: d}, nil
 }
 

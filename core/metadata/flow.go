@@ -32,8 +32,7 @@ func FlowOf(i *Image, builtin func(sha256 string) string) *flow.Builder {
 }
 
 // SameFlow reports whether FlowOf is certain to give a later image the same graph. It reads only what differs between them.
-func (h History) SameFlow(b *Image, builtin func(sha256 string) string) bool {
-	a := h.Image
+func (a *Image) SameFlow(b *Image, builtin func(sha256 string) string) bool {
 	if a.modules != b.modules || a.views != b.views || a.connectors != b.connectors {
 		return false
 	}
@@ -76,8 +75,8 @@ func topicsOf(i *Image) flowBuilder {
 }
 
 // TopicsWithPrefix is the argument of flow.Builder.Declared for the image.
-func (h History) TopicsWithPrefix(prefix string) (names []string) {
-	for name := range h.topics.All() {
+func (i *Image) TopicsWithPrefix(prefix string) (names []string) {
+	for name := range i.topics.All() {
 		if strings.HasPrefix(name, prefix) {
 			names = append(names, name)
 		}

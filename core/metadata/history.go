@@ -106,47 +106,44 @@ func stageDigest(s Stage) string {
 	return fmt.Sprintf("%x", sum[:8])
 }
 
-// History reads the StageHistory of an image.
-type History struct{ *Image }
-
-// Writers returns the former writers, which the caller must not change.
-func (h History) Writers() []FormerWriter { return h.stored().Writers }
+// FormerWriters returns the former writers, which the caller must not change.
+func (i *Image) FormerWriters() []FormerWriter { return i.storedHistory().Writers }
 
 // FormerTables returns StageHistory.Tables, which the caller must not change.
-func (h History) FormerTables() []TopicID { return h.stored().Tables }
+func (i *Image) FormerTables() []TopicID { return i.storedHistory().Tables }
 
-func (h History) stored() StageHistory {
-	if h.history == nil {
+func (i *Image) storedHistory() StageHistory {
+	if i.history == nil {
 		return StageHistory{}
 	}
-	return *h.history
+	return *i.history
 }
 
 // ConfiguredAt returns since when a pipeline, view or derivation has had a stage with this module name and configuration.
 // It returns the zero time if it has none.
-func (h History) ConfiguredAt(n flow.Node, s Stage) time.Time {
-	stages, updated := h.stagesOf(n)
+func (i *Image) ConfiguredAt(n flow.Node, s Stage) time.Time {
+	stages, updated := i.stagesOf(n)
 	digest := stageDigest(s)
 	if !slices.ContainsFunc(stages, func(other Stage) bool { return stageDigest(other) == digest }) {
 		return time.Time{}
 	}
-	if at, ok := h.stored().Configured[n.String()][digest]; ok {
+	if at, ok := i.storedHistory().Configured[n.String()][digest]; ok {
 		return at
 	}
 	return updated
 }
 
-func (h History) stagesOf(n flow.Node) (stages []Stage, updated time.Time) {
-	if p := h.Pipeline(n.Name); p != nil && n.Kind == flow.Pipeline {
+func (i *Image) stagesOf(n flow.Node) (stages []Stage, updated time.Time) {
+	if p := i.Pipeline(n.Name); p != nil && n.Kind == flow.Pipeline {
 		if p.Candidate != nil {
 			stages = p.Candidate.Stages
 		}
 		return slices.Concat(p.Stages, stages), p.UpdatedAt
 	}
-	if v := h.View(n.Name); v != nil && n.Kind == flow.View {
+	if v := i.View(n.Name); v != nil && n.Kind == flow.View {
 		return v.Stages, v.UpdatedAt
 	}
-	if d := h.Derivation(n.Name); d != nil && n.Kind == flow.Derivation {
+	if d := i.Derivation(n.Name); d != nil && n.Kind == flow.Derivation {
 		for _, r := range d.Retired {
 			stages = append(stages, r.Stages...)
 		}
@@ -156,19 +153,19 @@ func (h History) stagesOf(n flow.Node) (stages []Stage, updated time.Time) {
 }
 
 // writersOf describes the versions of a pipeline or derivation that take records. It leaves out Others.
-func (h History) writersOf(n flow.Node) (all []FormerWriter) {
+func (image *Image) writersOf(n flow.Node) (all []FormerWriter) {
 	add := func(input, output string, stages []Stage, allWrites bool) {
-		w := FormerWriter{Input: subjectOf(h.Topic(input)), Output: subjectOf(h.Topic(output)).ID, AllWrites: allWrites}
+		w := FormerWriter{Input: subjectOf(image.Topic(input)), Output: subjectOf(image.Topic(output)).ID, AllWrites: allWrites}
 		for _, s := range stages {
 			former := FormerStage{Config: ShapeOf(s.Config), Encode: s.Encode, SchemaID: s.SchemaID}
 			if s.Encode == "" && s.decodesToJSON() {
 				former.Encode = EncodeJSON
 			}
-			if m := h.Module(s.Module, s.Version); m != nil {
+			if m := image.Module(s.Module, s.Version); m != nil {
 				former.SHA256 = m.SHA256
 			}
 			for _, table := range s.Tables {
-				former.Tables = append(former.Tables, subjectOf(h.Topic(table)))
+				former.Tables = append(former.Tables, subjectOf(image.Topic(table)))
 			}
 			w.Stages = append(w.Stages, former)
 		}
@@ -176,12 +173,12 @@ func (h History) writersOf(n flow.Node) (all []FormerWriter) {
 			all = append(all, w)
 		}
 	}
-	if p := h.Pipeline(n.Name); p != nil && n.Kind == flow.Pipeline {
+	if p := image.Pipeline(n.Name); p != nil && n.Kind == flow.Pipeline {
 		add(p.Topic, p.Topic, p.Stages, p.AllWrites)
 		if p.Candidate.TakesRecords() {
 			add(p.Topic, p.Topic, p.Candidate.Stages, p.AllWrites)
 		}
-	} else if d := h.Derivation(n.Name); d != nil && n.Kind == flow.Derivation {
+	} else if d := image.Derivation(n.Name); d != nil && n.Kind == flow.Derivation {
 		for _, topic := range d.Sources() {
 			add(topic, d.Output, d.Stages, false)
 		}
@@ -193,15 +190,15 @@ func (h History) writersOf(n flow.Node) (all []FormerWriter) {
 }
 
 // othersOf returns the topics that a resource routes records to, or writes dead letters to.
-func (h History) othersOf(n flow.Node) (ids []TopicID) {
-	b := flowBuilder{Builder: new(flow.Builder), image: h.Image}
-	if p := h.Pipeline(n.Name); p != nil && n.Kind == flow.Pipeline {
+func (i *Image) othersOf(n flow.Node) (ids []TopicID) {
+	b := flowBuilder{Builder: new(flow.Builder), image: i}
+	if p := i.Pipeline(n.Name); p != nil && n.Kind == flow.Pipeline {
 		b.addPipeline(p)
-	} else if d := h.Derivation(n.Name); d != nil && n.Kind == flow.Derivation {
+	} else if d := i.Derivation(n.Name); d != nil && n.Kind == flow.Derivation {
 		b.addDerivation(d)
 	}
-	for _, e := range b.Declared(h.TopicsWithPrefix) {
-		if t := h.Topic(e.To.Name); t != nil && e.Writes() && e.Kind != flow.Records {
+	for _, e := range b.Declared(i.TopicsWithPrefix) {
+		if t := i.Topic(e.To.Name); t != nil && e.Writes() && e.Kind != flow.Records {
 			ids = append(ids, t.ID)
 		}
 	}
@@ -215,31 +212,30 @@ var unconverted atomic.Pointer[Image]
 
 // MakesPlainJSON reports whether a pipeline or derivation can turn values with a schema into plain JSON, or once could.
 // That includes those in the sources of links, if they have reported aliases.
-func (h History) MakesPlainJSON() bool {
+func (i *Image) MakesPlainJSON() bool {
 	converts := func(s Stage) bool { return s.decodesToJSON() || len(s.Tables) > 0 }
 	known := cmp.Or(unconverted.Load(), &Image{})
-	for name := range immutable.Differing(h.derivations, known.derivations, same) {
-		if d := h.Derivation(name); d != nil && (slices.ContainsFunc(d.Stages, converts) || len(d.Inputs) > 0) { // a join needs no encode
+	for name := range immutable.Differing(i.derivations, known.derivations, same) {
+		if d := i.Derivation(name); d != nil && (slices.ContainsFunc(d.Stages, converts) || len(d.Inputs) > 0) { // a join needs no encode
 			return true
 		}
 	}
-	for name := range immutable.Differing(h.pipelines, known.pipelines, same) {
-		if stages, _ := h.stagesOf(flow.Pipeline.Named(name)); slices.ContainsFunc(stages, converts) {
+	for name := range immutable.Differing(i.pipelines, known.pipelines, same) {
+		if stages, _ := i.stagesOf(flow.Pipeline.Named(name)); slices.ContainsFunc(stages, converts) {
 			return true
 		}
 	}
-	for name := range immutable.Differing(h.topics, known.topics, same) {
-		if t := h.Topic(name); t != nil && t.Aliases != nil {
+	for name := range immutable.Differing(i.topics, known.topics, same) {
+		if t := i.Topic(name); t != nil && t.Aliases != nil {
 			return true
 		}
 	}
-	unconverted.Store(&Image{derivations: h.derivations, pipelines: h.pipelines, topics: h.topics})
-	return h.Writers() != nil
+	unconverted.Store(&Image{derivations: i.derivations, pipelines: i.pipelines, topics: i.topics})
+	return i.FormerWriters() != nil
 }
 
-// after returns the history of next, which one command has made from the receiver's image.
-func (h History) after(next *Image) *StageHistory {
-	old := h.Image
+// historyAfter returns the history of next, which one command has made from the receiver's image.
+func (old *Image) historyAfter(next *Image) *StageHistory {
 	if next.agreed < FlowVersion {
 		return nil
 	}
@@ -259,12 +255,12 @@ func (h History) after(next *Image) *StageHistory {
 	}
 	slices.SortFunc(changed, func(a, b flow.Node) int { return strings.Compare(a.String(), b.String()) })
 	kept := StageHistory{Configured: map[string]map[string]time.Time{}}
-	maps.Copy(kept.Configured, h.stored().Configured)
-	kept.Writers, kept.Tables = slices.Clone(h.Writers()), slices.Clone(h.stored().Tables)
+	maps.Copy(kept.Configured, old.storedHistory().Configured)
+	kept.Writers, kept.Tables = slices.Clone(old.FormerWriters()), slices.Clone(old.storedHistory().Tables)
 	for _, n := range changed {
-		kept.keepTimes(n, h, History{next})
-		kept.keepWriters(n, h, History{next})
-		kept.keepTables(n, h, History{next})
+		kept.keepTimes(n, old, next)
+		kept.keepWriters(n, old, next)
+		kept.keepTables(n, old, next)
 	}
 	kept.dropUnread(next)
 	slices.Sort(kept.Tables)
@@ -281,7 +277,7 @@ func (h History) after(next *Image) *StageHistory {
 	return &kept
 }
 
-func (h *StageHistory) keepTimes(n flow.Node, before, after History) {
+func (h *StageHistory) keepTimes(n flow.Node, before, after *Image) {
 	stages, updated := after.stagesOf(n)
 	times := map[string]time.Time{}
 	for _, s := range stages {
@@ -294,7 +290,7 @@ func (h *StageHistory) keepTimes(n flow.Node, before, after History) {
 	}
 }
 
-func (h *StageHistory) keepTables(n flow.Node, before, after History) {
+func (h *StageHistory) keepTables(n flow.Node, before, after *Image) {
 	stages, _ := before.stagesOf(n)
 	now, _ := after.stagesOf(n)
 	for _, s := range stages {
@@ -306,7 +302,7 @@ func (h *StageHistory) keepTables(n flow.Node, before, after History) {
 	}
 }
 
-func (h *StageHistory) keepWriters(n flow.Node, before, after History) {
+func (h *StageHistory) keepWriters(n flow.Node, before, after *Image) {
 	old, current := before.writersOf(n), after.writersOf(n)
 	stages, _ := before.stagesOf(n)
 	now, _ := after.stagesOf(n)

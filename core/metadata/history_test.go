@@ -44,7 +44,7 @@ func TestFormerWritersLastAsLongAsTheirRecords(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := History{decoded}.Writers()
+		got := decoded.FormerWriters()
 		if len(got) != step.want || !reflect.DeepEqual(decoded.history, image.history) {
 			t.Fatalf("after %+v: %+v, want %d writers", step.command, got, step.want)
 		}
@@ -64,7 +64,7 @@ func TestAStageKeepsTheTimeOfItsConfiguration(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	h, n := History{image}, flow.Derivation.Named("d")
+	h, n := image, flow.Derivation.Named("d")
 	if a, b := h.ConfiguredAt(n, kept), h.ConfiguredAt(n, changed); !a.Equal(start) || b.Sub(a) != time.Second {
 		t.Errorf("configured at %v and %v", a, b)
 	}

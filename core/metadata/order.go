@@ -21,21 +21,21 @@ func (c OrderRows) apply(next *Image, at time.Time) (Result, error) {
 	if old == nil || old.Version != c.Version {
 		return Result{}, nil
 	}
-	d, g, s := *old, &c.Grouping, shuffles{next}
+	d, g := *old, &c.Grouping
 	if err := g.check(&d); err != nil {
 		return Result{}, err
 	}
 	d.OrderedLate = d.OrderedLate || c.Late
 	var err error
 	switch {
-	case g.Stateful && !s.canMoveState(old, g.By):
+	case g.Stateful && !next.canMoveState(old, g.By):
 		d.halt(at, "paused: a change of the flow gives it rows with new keys for a compacted topic, and its state is partitioned "+
 			"otherwise; replay the derivation to put the rows in order, or resume it to accept that an older row can replace a newer one")
 	case g.Stateful && old.Shuffle == nil:
-		err = s.convert(&d, g.shuffle(), at)
+		err = next.convertToShuffle(&d, g.shuffle(), at)
 	default:
-		if err = s.renew(&d, at); err == nil {
-			err = s.update(g, old, &d, old.Stages)
+		if err = next.renewShuffle(&d, at); err == nil {
+			err = next.updateShuffle(g, old, &d, old.Stages)
 		}
 	}
 	if err != nil {
@@ -46,9 +46,9 @@ func (c OrderRows) apply(next *Image, at time.Time) (Result, error) {
 }
 
 // canMoveState reports whether a stateful derivation finds its state after a repartitioning by a Shuffle.By.
-func (s shuffles) canMoveState(d *Derivation, by string) bool {
+func (i *Image) canMoveState(d *Derivation, by string) bool {
 	if was := d.Shuffle; was != nil {
-		return was.By == by || was.By == "" || s.Topic(was.Topic()).Partitions == 1
+		return was.By == by || was.By == "" || i.Topic(was.Topic()).Partitions == 1
 	}
-	return slices.ContainsFunc(d.Stages, Stage.hasState) && (s.Topic(d.Topic).Partitions == 1 || d.Strays == StraysNone && by == GroupByKey)
+	return slices.ContainsFunc(d.Stages, Stage.hasState) && (i.Topic(d.Topic).Partitions == 1 || d.Strays == StraysNone && by == GroupByKey)
 }

@@ -92,9 +92,9 @@ func (g Grouping) Spans(source *Topic, old *Derivation) bool {
 	return g.Orders || g.Stateful && source.Partitions > 1 && (g.Regroups || grown || old != nil && old.Strays == StraysFound)
 }
 
-// spans is Grouping.Spans for d, the successor of old. Any group can be in several inputs.
-func (s shuffles) spans(g *Grouping, old, d *Derivation) bool {
-	return g.Stateful && len(d.Inputs) > 0 || g.Spans(s.Topic(d.Topic), old)
+// spansPartitions is Grouping.Spans for d, the successor of old. Any group can be in several inputs.
+func (i *Image) spansPartitions(g *Grouping, old, d *Derivation) bool {
+	return g.Stateful && len(d.Inputs) > 0 || g.Spans(i.Topic(d.Topic), old)
 }
 
 // Step marks a Derivation value as one step of a derivation that is repartitioned or has several inputs. It is not stored.
@@ -174,12 +174,9 @@ func (r Revision) divide() (head, tail []Stage) {
 	return r.Stages[:r.Shuffle.Stage:r.Shuffle.Stage], r.Stages[r.Shuffle.Stage:]
 }
 
-// shuffles changes the repartitioning of derivations.
-type shuffles struct{ *Image }
-
-// update sets the Shuffle of d, the new version of old, which is nil for a new derivation. current are the stages of old
+// updateShuffle sets the Shuffle of d, the new version of old, which is nil for a new derivation. current are the stages of old
 // with their state names.
-func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error {
+func (i *Image) updateShuffle(g *Grouping, old, d *Derivation, current []Stage) error {
 	var was *Shuffle
 	if old != nil {
 		was, d.Strays, d.RuledOut, d.KeySchema = old.Shuffle, old.Strays, old.RuledOut, old.KeySchema
@@ -193,22 +190,22 @@ func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error
 	}
 	inherited := inheritedState(old, d, current)
 	if inherited == "" && len(d.Removed) == 0 {
-		s.beginState(g, d)
+		i.beginState(g, d)
 	}
 	if was == nil {
 		switch {
-		case inherited == "" && !s.spans(g, old, d):
+		case inherited == "" && !i.spansPartitions(g, old, d):
 			if d.Strays != StraysFound && len(d.Removed) == 0 { // a later version may continue the state of a removed stage
-				g.resetStrays(d, s.Topic(d.Topic))
+				g.resetStrays(d, i.Topic(d.Topic))
 			}
 			return nil
-		case !s.spans(g, old, d), inherited != "" && g.WasSplit:
+		case !i.spansPartitions(g, old, d), inherited != "" && g.WasSplit:
 			return nil
 		case inherited != "":
 			return refuseRegrouping(d, inherited, "the partitions of topic "+d.Topic)
 		}
 		d.Removed = nil // their state is in other partitions
-		return s.create(g.shuffle(), d)
+		return i.createShuffle(g.shuffle(), d)
 	}
 	d.Shuffle = new(*was)
 	d.Shuffle.Stage, d.Shuffle.By, d.Shuffle.Head, d.Shuffle.Merged = g.Stage, g.By, d.Version, g.Merged
@@ -221,7 +218,7 @@ func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error
 	switch {
 	case was.By == GroupByPartition && inherited != "" && (!g.Regroups || g.WasSplit):
 		d.Shuffle.By = was.By
-	case g.By == was.By || s.Topic(was.Topic()).Partitions == 1:
+	case g.By == was.By || i.Topic(was.Topic()).Partitions == 1:
 	case inherited == "":
 		d.Removed = nil
 	case was.By == "":
@@ -239,8 +236,8 @@ func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error
 	return nil
 }
 
-// replay sets the Shuffle of d, which begins anew. Without g, it keeps the repartitioning that it has.
-func (s shuffles) replay(g *Grouping, old, d *Derivation) error {
+// replayShuffle sets the Shuffle of d, which begins anew. Without g, it keeps the repartitioning that it has.
+func (i *Image) replayShuffle(g *Grouping, old, d *Derivation) error {
 	if g == nil && old.Shuffle == nil {
 		return nil
 	}
@@ -255,26 +252,26 @@ func (s shuffles) replay(g *Grouping, old, d *Derivation) error {
 	if err := g.check(d); err != nil {
 		return err
 	}
-	if s.beginState(g, d); s.spans(g, old, d) {
+	if i.beginState(g, d); i.spansPartitions(g, old, d) {
 		shuffle := g.shuffle()
 		if old.Shuffle != nil { // the new totals must replace the old ones in their partitions
 			shuffle.Partitioner = old.Shuffle.Partitioner
 		}
-		return s.create(shuffle, d)
+		return i.createShuffle(shuffle, d)
 	}
 	if d.Strays != StraysFound {
-		g.resetStrays(d, s.Topic(d.Topic))
+		g.resetStrays(d, i.Topic(d.Topic))
 	}
 	return nil
 }
 
 // beginState prepares a derivation that begins without state.
-func (s shuffles) beginState(g *Grouping, d *Derivation) {
+func (i *Image) beginState(g *Grouping, d *Derivation) {
 	g.expectKeySchema(d)
-	if g.Stateful && d.KeyFormat == "" && s.AgreedVersion() >= DefaultsVersion { // a replay keeps the format of its results
+	if g.Stateful && d.KeyFormat == "" && i.AgreedVersion() >= DefaultsVersion { // a replay keeps the format of its results
 		d.KeyFormat = KeyFormatUnseen
 	}
-	d.PassesTime = d.PassesTime || g.Stateful && s.AgreedVersion() >= WindowsVersion
+	d.PassesTime = d.PassesTime || g.Stateful && i.AgreedVersion() >= WindowsVersion
 }
 
 func (g *Grouping) shuffle() Shuffle {
@@ -307,13 +304,13 @@ func refuseRegrouping(d *Derivation, stage, was string) error {
 		d.Name, stage, was)
 }
 
-// create gives d a tail and its topic, and sets ID and Head. The topic's replicas start on the brokers of a source's.
-func (s shuffles) create(shuffle Shuffle, d *Derivation) error {
-	source := d.widestSource(s.Image)
-	shuffle.ID, shuffle.Head = s.nextDerived, d.Version
+// createShuffle gives d a tail and its topic, and sets ID and Head. The topic's replicas start on the brokers of a source's.
+func (i *Image) createShuffle(shuffle Shuffle, d *Derivation) error {
+	source := d.widestSource(i)
+	shuffle.ID, shuffle.Head = i.nextDerived, d.Version
 	d.Shuffle = &shuffle
 	t := &Topic{
-		ID: s.nextTopic, Name: d.Shuffle.Topic(), Partitions: source.Partitions, Replication: source.Replication, CreatedAt: d.UpdatedAt,
+		ID: i.nextTopic, Name: d.Shuffle.Topic(), Partitions: source.Partitions, Replication: source.Replication, CreatedAt: d.UpdatedAt,
 		Config: map[string]string{ // only the tail deletes records
 			keyRetentionMs: "-1", keyRetentionBytes: "-1", keySegmentBytes: "33554432", keyMaxMessageBytes: strconv.Itoa(ShuffleMessageBytes),
 		},
@@ -323,31 +320,31 @@ func (s shuffles) create(shuffle Shuffle, d *Derivation) error {
 	} else if shuffle.Gathers {
 		t.Partitions = min(t.Partitions+1, MaxPartitions)
 	}
-	if err := s.checkNewName("topic", t.Name); err != nil {
+	if err := i.checkNewName("topic", t.Name); err != nil {
 		return err
 	}
 	for number := 0; number < int(t.Partitions) && len(source.Assignments) > 0; number++ {
 		t.Assignments = append(t.Assignments, Assignment{Replicas: source.Assignments[number%len(source.Assignments)].Wanted()})
 	}
-	s.nextDerived++
-	s.nextTopic++
-	s.putTopic(t)
+	i.nextDerived++
+	i.nextTopic++
+	i.putTopic(t)
 	return nil
 }
 
-// forget removes the steps of a derivation from the index by id.
-func (s shuffles) forget(d *Derivation) {
+// forgetShuffle removes the steps of a derivation from the index by id.
+func (i *Image) forgetShuffle(d *Derivation) {
 	for _, step := range d.Steps() {
-		s.derivedByID = s.derivedByID.Without(step.ID)
+		i.derivedByID = i.derivedByID.Without(step.ID)
 	}
 }
 
-// valid reports whether the shuffles of a derivation from a snapshot fit its stages and the topics.
-func (s shuffles) valid(d *Derivation) bool {
-	if slices.ContainsFunc(d.Inputs, func(in Input) bool { return s.Topic(in.Topic) == nil }) {
+// validShuffle reports whether the shuffles of a derivation from a snapshot fit its stages and the topics.
+func (i *Image) validShuffle(d *Derivation) bool {
+	if slices.ContainsFunc(d.Inputs, func(in Input) bool { return i.Topic(in.Topic) == nil }) {
 		return false
 	}
-	return (d.Shuffle == nil || s.Topic(d.Shuffle.Topic()) != nil) && !slices.ContainsFunc(d.Revisions(), func(r Revision) bool {
+	return (d.Shuffle == nil || i.Topic(d.Shuffle.Topic()) != nil) && !slices.ContainsFunc(d.Revisions(), func(r Revision) bool {
 		return r.Shuffle != nil && (r.Shuffle.Stage < 0 || r.Shuffle.Stage > len(r.Stages))
 	})
 }

@@ -345,7 +345,7 @@ func (b *body) fillDerivations(i *Image) error {
 		if d.SourcePartitions < 0 {
 			return fmt.Errorf("derivation %d of the list had a source of %d partitions", n, d.SourcePartitions)
 		}
-		if !(shuffles{i}).valid(d) {
+		if !i.validShuffle(d) {
 			return fmt.Errorf("derivation %d of the list has an invalid repartitioning", n)
 		}
 		derivations[d.Name] = d

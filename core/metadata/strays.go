@@ -93,9 +93,9 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 	case d.Strays == StraysNone && c.Foreign:
 		d.Strays = StraysForeign
 	case d.Strays == StraysNone:
-		err = shuffles{next}.convert(&d, Shuffle{Stage: stage, By: GroupByKey, Overtakes: true}, at)
+		err = next.convertToShuffle(&d, Shuffle{Stage: stage, By: GroupByKey, Overtakes: true}, at)
 	case fed, c.Keyless && d.Shuffle == nil:
-		err = shuffles{next}.convert(&d, Shuffle{Stage: stage, By: GroupByPartition}, at)
+		err = next.convertToShuffle(&d, Shuffle{Stage: stage, By: GroupByPartition}, at)
 	case c.Found != "":
 		d.Strays = StraysFound
 		d.halt(at, fmt.Sprintf("paused: %s, so its group can be in several partitions; replay the derivation to repartition it, "+
@@ -117,22 +117,22 @@ func (d *Derivation) ChecksStrays() bool {
 
 func (s Stage) hasState() bool { return s.StateName != "" }
 
-// renew makes d a new version with the same definition.
-func (s shuffles) renew(d *Derivation, at time.Time) (err error) {
+// renewShuffle makes d a new version with the same definition.
+func (i *Image) renewShuffle(d *Derivation, at time.Time) (err error) {
 	if d.Retired, err = (PutDerivation{Name: d.Name, Retire: true}).retire(d); err != nil {
 		return err
 	}
-	d.Version, d.UpdatedAt = s.count(countDerivation, d.Name), at
+	d.Version, d.UpdatedAt = i.count(countDerivation, d.Name), at
 	d.Converted = d.Version
 	return nil
 }
 
-// convert makes d a new version that is repartitioned and continues the state.
-func (s shuffles) convert(d *Derivation, shuffle Shuffle, at time.Time) error {
-	if err := s.renew(d, at); err != nil {
+// convertToShuffle makes d a new version that is repartitioned and continues the state.
+func (i *Image) convertToShuffle(d *Derivation, shuffle Shuffle, at time.Time) error {
+	if err := i.renewShuffle(d, at); err != nil {
 		return err
 	}
-	shuffle.Inherited, shuffle.Gathers = s.Topic(d.Topic).Partitions, shuffle.By == GroupByKey || d.Strays == StraysForeign
+	shuffle.Inherited, shuffle.Gathers = i.Topic(d.Topic).Partitions, shuffle.By == GroupByKey || d.Strays == StraysForeign
 	if d.Strays == StraysNone {
 		d.Strays = StraysFound
 		if d.RuledOut&Murmur2 != 0 {
@@ -140,7 +140,7 @@ func (s shuffles) convert(d *Derivation, shuffle Shuffle, at time.Time) error {
 			shuffle.Partitioner = remaining & -remaining // the first one
 		}
 	}
-	return s.create(shuffle, d)
+	return i.createShuffle(shuffle, d)
 }
 
 // resetStrays prepares a derivation that begins without state and without repartitioning.

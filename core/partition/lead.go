@@ -26,7 +26,7 @@ func ConfirmReads(ctx context.Context, p *Partition) error {
 	if _, err := p.Lead(); err != nil {
 		return err
 	}
-	return replica.ReadBarrier{Replica: p.replica}.Await(ctx, "lead "+p.name)
+	return p.replica.ReadBarrier(ctx, "lead "+p.name)
 }
 
 // WaitReady returns when the partition takes writes here: this broker leads its group and has applied

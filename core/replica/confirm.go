@@ -41,13 +41,9 @@ func (r *Replica) confirm(op string, l Leadership) error {
 	return nil
 }
 
-// ReadBarrier precedes a read of a leader's state machine that must include what any follower has shown. A follower can apply
-// an entry before the leader has applied and answered it.
-type ReadBarrier struct{ Replica *Replica }
-
-// Await is Replica.Confirm, and also waits until the state machine has every entry that was committed before the call.
-func (b ReadBarrier) Await(ctx context.Context, op string) error {
-	r := b.Replica
+// ReadBarrier is Confirm, and also waits until the state machine has every entry that was committed before the call. A read
+// then includes what any follower has shown; a follower can apply an entry before the leader has.
+func (r *Replica) ReadBarrier(ctx context.Context, op string) error {
 	l, err := r.Lead(op)
 	if err == nil {
 		err = r.confirm(op, l)
@@ -55,7 +51,7 @@ func (b ReadBarrier) Await(ctx context.Context, op string) error {
 	if err != nil {
 		return err
 	}
-	for last, polls := b.lastCommittedCommand(), backoff.New(time.Millisecond, shortestLook); r.applied.Load() < last; {
+	for last, polls := r.lastCommittedCommand(), backoff.New(time.Millisecond, shortestLook); r.applied.Load() < last; {
 		if now, err := r.Lead(op); err != nil || now != l {
 			return r.Error(op, errStale)
 		}
@@ -68,8 +64,7 @@ func (b ReadBarrier) Await(ctx context.Context, op string) error {
 
 // lastCommittedCommand returns the index of the last committed command, or 0 if it is known to be applied. Raft does not pass its
 // own entries to the state machine, so the commit index may never be reached. A ready leader has applied all earlier terms.
-func (b ReadBarrier) lastCommittedCommand() uint64 {
-	r := b.Replica
+func (r *Replica) lastCommittedCommand() uint64 {
 	running := r.raft.Load()
 	if running == nil {
 		return 0

@@ -28,7 +28,7 @@ func (r *Replica) replace(op string, needsRaft bool) error {
 		return err
 	}
 	defer r.ending.Done()
-	if err := (restarter{r}).restart(old); err != nil {
+	if err := r.restart(old); err != nil {
 		return fmt.Errorf("%s: %w", op, err)
 	}
 	return nil
@@ -50,7 +50,7 @@ func (r *Replica) retire(op string, needsRaft bool) (orderer, error) {
 		return nil, fmt.Errorf("%s: %w", op, ErrNotAlone)
 	}
 	r.needsRaft.Store(needsRaft)
-	restarter{r}.detachLocked()
+	r.detachLocked()
 	r.ending.Add(1)
 	return old, nil
 }

@@ -119,7 +119,7 @@ func (r *Replica) order() error {
 		Name: r.options.Group, ID: r.options.ID, Log: storeGate{Log: r.stores.Log, r: r}, Stable: r.stores.Stable,
 		Snapshots: installs, Transport: connection, FSM: r.fsm,
 		Founders: r.options.Founders, Join: r.options.Join, Logger: r.logger, SkipRestore: true, OnLeadership: r.onLeadership, Timing: r.options.Timing,
-		CatchUp: r.options.CatchUp, OnFailed: restarter{r}.onFailed,
+		CatchUp: r.options.CatchUp, OnFailed: r.onFailed,
 	}
 	var served snapshots
 	if records, ok := r.stores.Log.(RecordLog); ok {
@@ -145,7 +145,7 @@ func (r *Replica) order() error {
 	}
 	served.runs.Store(true)
 	installs.group.Store(g)
-	restarter{r}.restartIfDiverged() // it may have diverged before started took it over
+	r.restartIfDiverged() // it may have diverged before started took it over
 	if f := r.options.Founders; len(f) > 1 && f[0] == r.options.ID {
 		g.Stand()
 	}

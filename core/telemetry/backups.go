@@ -7,12 +7,9 @@ import (
 	"go.opentelemetry.io/otel/metric"
 )
 
-// Backups adds the metric of backups to a Telemetry.
-type Backups struct{ Telemetry *Telemetry }
-
-// Register sets the function that returns the time of the last complete backup, or the zero time. It is called whenever
+// RegisterBackups sets the function that returns the time of the last complete backup, or the zero time. It is called whenever
 // metrics are read, until Shutdown has returned.
-func (b Backups) Register(last func() time.Time) { b.Telemetry.instruments.backups.last.Store(&last) }
+func (t *Telemetry) RegisterBackups(last func() time.Time) { t.instruments.backups.last.Store(&last) }
 
 type backupInstruments struct {
 	last atomic.Pointer[func() time.Time]

@@ -21,18 +21,15 @@ type linkInstruments struct {
 	skipped                counter
 }
 
-// Links exports the metrics of links.
-type Links struct{ Telemetry *Telemetry }
-
-// Register sets the function that returns, by link, the partitions that this broker leads. It is called whenever
+// RegisterLinks sets the function that returns, by link, the partitions that this broker leads. It is called whenever
 // metrics are read, until Shutdown has returned.
-func (l Links) Register(list func() map[string][]api.LinkedTopic) {
-	l.Telemetry.instruments.links.list.Store(&list)
+func (t *Telemetry) RegisterLinks(list func() map[string][]api.LinkedTopic) {
+	t.instruments.links.list.Store(&list)
 }
 
-// RegisterStranded is Register for the stranded records that this broker has counted, sorted by topic.
-func (l Links) RegisterStranded(list func() map[string][]api.StrandedRecords) {
-	l.Telemetry.instruments.links.listStranded.Store(&list)
+// RegisterStranded is RegisterLinks for the stranded records that this broker has counted, sorted by topic.
+func (t *Telemetry) RegisterStranded(list func() map[string][]api.StrandedRecords) {
+	t.instruments.links.listStranded.Store(&list)
 }
 
 func (i *linkInstruments) make(count func(into *counter, name, unit, help string), show func(into *gauge, name, unit, help string)) {

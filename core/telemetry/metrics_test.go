@@ -67,7 +67,7 @@ func observe(t testing.TB, tel *Telemetry) {
 	})
 	observeConnectors(tel)
 	observeTiers(tel)
-	Backups{tel}.Register(func() time.Time { return time.Now().Add(-time.Hour) })
+	tel.RegisterBackups(func() time.Time { return time.Now().Add(-time.Hour) })
 	tel.RegisterQueues(func() []api.Queue {
 		backlog := api.QueueBacklog{Available: 4, Leased: 3, Delayed: 2, Dead: 1}
 		return []api.Queue{{Name: "mailer", Backlog: backlog, DueHeader: "deliver-at", DeletedJobs: 5, DiscardedJobs: 6}}
@@ -287,23 +287,23 @@ func TestConcurrentUse(t *testing.T) {
 }
 
 func observeConnectors(tel *Telemetry) {
-	Links{tel}.Register(func() map[string][]api.LinkedTopic {
+	tel.RegisterLinks(func() map[string][]api.LinkedTopic {
 		return map[string][]api.LinkedTopic{"old": {{Name: "orders", Lag: 5, Partitions: []api.LinkedPartition{{SkippedOffsets: 2}}}}}
 	})
-	Links{tel}.RegisterStranded(func() map[string][]api.StrandedRecords {
+	tel.RegisterStranded(func() map[string][]api.StrandedRecords {
 		return map[string][]api.StrandedRecords{"old": {{Topic: "users", Records: 1}, {Topic: "users", Partition: 1, Records: 2}}}
 	})
-	Sinks{tel}.Register(func() []sink.Figures { return []sink.Figures{{Name: "billing", Counters: new(sink.Counters), Lag: 3}} })
+	tel.RegisterSinks(func() []sink.Figures { return []sink.Figures{{Name: "billing", Counters: new(sink.Counters), Lag: 3}} })
 	tel.RegisterConnectors(func() []api.ConnectorInfo {
 		return []api.ConnectorInfo{{Kind: api.KindSink, Name: "billing", State: api.ConnectorFailing}}
 	})
-	Sources{tel}.Register(func() map[string]api.SourceStatus {
+	tel.RegisterSources(func() map[string]api.SourceStatus {
 		return map[string]api.SourceStatus{"github": {Stored: 6, Duplicates: 5, Filtered: 4, Rejected: 3, Failed: 2, Unverified: 1}}
 	})
 }
 
 func observeTiers(tel *Telemetry) {
-	Tiers{tel}.Register(func() []broker.TierReplica {
+	tel.RegisterTiers(func() []broker.TierReplica {
 		return []broker.TierReplica{
 			{Topic: "orders", Leads: true, PartitionTier: api.PartitionTier{RemoteBytes: 9000, UploadLagBytes: 70}},
 			{Topic: "orders", Partition: 2, PartitionTier: api.PartitionTier{RemoteBytes: 8000, Error: "down"}},

@@ -9,12 +9,9 @@ import (
 	"github.com/wasmill/wasmill/core/internal/sink"
 )
 
-// Sinks adds the metrics of sinks to a Telemetry.
-type Sinks struct{ Telemetry *Telemetry }
-
-// Register sets the function that returns the work of each sink on this broker. It is called whenever metrics are
+// RegisterSinks sets the function that returns the work of each sink on this broker. It is called whenever metrics are
 // read, until Shutdown has returned.
-func (s Sinks) Register(list func() []sink.Figures) { s.Telemetry.instruments.sinks.list.Store(&list) }
+func (t *Telemetry) RegisterSinks(list func() []sink.Figures) { t.instruments.sinks.list.Store(&list) }
 
 type sinkInstruments struct {
 	list                              atomic.Pointer[func() []sink.Figures]

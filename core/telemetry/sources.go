@@ -9,13 +9,10 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 )
 
-// Sources exports the metrics of webhook sources.
-type Sources struct{ Telemetry *Telemetry }
-
-// Register sets the function that returns this broker's counts of each source by name. It is called whenever metrics
+// RegisterSources sets the function that returns this broker's counts of each source by name. It is called whenever metrics
 // are read, until Shutdown has returned.
-func (s Sources) Register(list func() map[string]api.SourceStatus) {
-	s.Telemetry.instruments.sources.list.Store(&list)
+func (t *Telemetry) RegisterSources(list func() map[string]api.SourceStatus) {
+	t.instruments.sources.list.Store(&list)
 }
 
 type sourceInstruments struct {

@@ -10,13 +10,10 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 )
 
-// Tiers adds the metrics of tiered storage to a Telemetry.
-type Tiers struct{ Telemetry *Telemetry }
-
-// Register sets the functions that return this broker's tiered replicas and, if it has a tier store, its totals. They are
+// RegisterTiers sets the functions that return this broker's tiered replicas and, if it has a tier store, its totals. They are
 // called whenever metrics are read, until Shutdown has returned.
-func (t Tiers) Register(replicas func() []broker.TierReplica, totals func() (broker.TierFigures, bool)) {
-	t.Telemetry.instruments.tiers.source.Store(&tierSource{replicas, totals})
+func (t *Telemetry) RegisterTiers(replicas func() []broker.TierReplica, totals func() (broker.TierFigures, bool)) {
+	t.instruments.tiers.source.Store(&tierSource{replicas, totals})
 }
 
 type tierSource struct {

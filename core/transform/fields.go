@@ -57,7 +57,7 @@ func (l *Loader) describeSpec(ctx context.Context, image *metadata.Image, spec S
 	all, err := l.describeAll(ctx, image, spec.Stages)
 	for i := range all {
 		s := &all[i]
-		if at := (metadata.History{Image: image}).ConfiguredAt(spec.resource(), *s.Stage); !at.IsZero() {
+		if at := image.ConfiguredAt(spec.resource(), *s.Stage); !at.IsZero() {
 			s.since = at.UnixMilli()
 		}
 		s.Paths = slices.Clone(s.Paths)

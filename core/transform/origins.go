@@ -51,7 +51,7 @@ func (l *Loader) origins(start func(*originWalk, position)) func(context.Context
 			return old.origins, nil
 		}
 		w := originWalk{ctx: ctx, loader: l, image: image, paths: paths, seen: map[string]bool{}}
-		if (metadata.History{Image: image}).MakesPlainJSON() {
+		if image.MakesPlainJSON() {
 			w.graph = flows.Of(image)
 			start(&w, position{})
 		}

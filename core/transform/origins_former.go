@@ -11,7 +11,7 @@ import (
 // formerWriters continues at the deleted and replaced writers of a topic, whose records it may still have. With stored, that
 // includes its own write pipelines.
 func (w *originWalk) formerWriters(id metadata.TopicID, stored bool, end position) {
-	writers := metadata.History{Image: w.image}.Writers()
+	writers := w.image.FormerWriters()
 	for i := range writers {
 		f := &writers[i]
 		isOutput := f.Output == id && !slices.Contains(f.Others, id)

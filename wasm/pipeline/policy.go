@@ -67,7 +67,7 @@ func (r *run) failBy(i int, c cause, ofResults bool) {
 	r.outcome.Failed++
 	r.current.log.note(r.pipeline.now(), c.message)
 	policy := r.current.policy
-	if remedy := (closing{r}).remedy(i, ofResults); remedy != "" || c.limit {
+	if remedy := r.windowRemedy(i, ofResults); remedy != "" || c.limit {
 		policy, c.limit, c.message = abi.OnErrorPause, true, c.message+remedy
 	}
 	if policy == abi.OnErrorSkip && r.call.Timer {
@@ -184,7 +184,7 @@ func (r *run) deadLetter(i int, c cause, topic string) bool {
 	}
 	if err := r.mayLeave(i, letter, &Leaving{Topic: topic, Partition: abi.ByKey, DeadLetter: true}); err != nil {
 		c.message += " (and the dead-letter topic: " + err.Error() + ")"
-		if (closing{r}).isWindowResult(i) {
+		if r.isWindowResult(i) {
 			c.limit, c.message = true, c.message+"; create or correct the dead-letter topic and resume the derivation"
 		}
 		r.refuseRecord(i, c)

@@ -273,8 +273,8 @@ func (r *run) apply(a, b int, actions []abi.Action) {
 		case n == 1 && first.Kind == abi.Keep:
 			next = i + int(first.Count)
 			r.keep(i, next)
-		case (closing{r}).closesWindow():
-			closing{r}.applyResults(i, actions[:n])
+		case r.closesWindow():
+			r.applyWindowResults(i, actions[:n])
 		default:
 			r.record(i, actions[:n])
 		}

@@ -19,20 +19,17 @@ type windowResults struct {
 	refused  int  // failures of the current stage that do not undo their call
 }
 
-// closing decides what becomes of those results in a run.
-type closing struct{ *run }
-
 // closesWindow reports whether the current call is a timer of a stage with StageSpec.ClosesWindows.
-func (r closing) closesWindow() bool { return r.call.Timer && r.current.closesWindows }
+func (r *run) closesWindow() bool { return r.call.Timer && r.current.closesWindows }
 
 // isWindowResult reports whether record i of r.from comes of such a timer.
-func (r closing) isWindowResult(i int) bool {
+func (r *run) isWindowResult(i int) bool {
 	return r.closesWindow() || r.windows.passed && !r.call.Timer && r.isTimed(i)
 }
 
-// applyResults is record for such a timer. A refused result affects neither the other results nor the state: the timer does not
+// applyWindowResults is record for such a timer. A refused result affects neither the other results nor the state: the timer does not
 // fire again, so its window would never close.
-func (r closing) applyResults(i int, results []abi.Action) {
+func (r *run) applyWindowResults(i int, results []abi.Action) {
 	in, failed := r.outcome.In, r.outcome.Failed
 	r.windows.applying = true
 	for k := range results {
@@ -46,9 +43,9 @@ func (r closing) applyResults(i int, results []abi.Action) {
 	r.outcome.In = in + 1
 }
 
-// remedy returns how to end the pause that a failure on record i causes whatever on_error is, or "" if on_error applies. See failBy
+// windowRemedy returns how to end the pause that a failure on record i causes whatever on_error is, or "" if on_error applies. See failBy
 // for ofResults.
-func (r closing) remedy(i int, ofResults bool) string {
+func (r *run) windowRemedy(i int, ofResults bool) string {
 	const correct = "; correct the stage or its destination and resume the derivation"
 	switch {
 	case r.closesWindow() && !r.windows.applying:

@@ -56,7 +56,7 @@ func TestSourceShowsPipelineMessagesOnlyWithTheirPermissions(t *testing.T) {
 	spec := api.SourceSpec{Topic: "out", Scheme: api.SchemeToken, Secrets: []string{"key"}}
 	s.putConnector(api.KindSource, "hook", spec)
 	send := func(token, body string) error {
-		return second(broker.Sources{Broker: s.Broker.Broker}.Receive(t.Context(), "hook", webhook.Request{
+		return second(s.Broker.Broker.ReceiveWebhook(t.Context(), "hook", webhook.Request{
 			Headers: new(fasthttp.RequestHeader), Token: []byte(token), ReadBody: func(int) ([]byte, error) { return []byte(body), nil },
 		}))
 	}

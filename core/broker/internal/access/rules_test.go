@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/wasmill/wasmill/core/api"
@@ -22,7 +23,8 @@ var (
 	forTheProcess = []string{
 		"Accounts", "AllDerivations", "Close", "ClusterFigures", "CoordinatedGroups", "CoordinatedQueues", "EachComparison",
 		"EachPartition", "InterruptModules", "Knows", "Ready", "Removed", "Security", "Stale", "TableCopies", "TierFigures",
-		"TransactionFigures",
+		"TransactionFigures", "LocalLinks", "LocalStranded", "NoteWaitingWrite", "SinkFigures", "SourceCounts", "StaleCause",
+		"TierReplicas", "ReceiveWebhook", // a webhook has the permissions of its source's creator
 		"Admit(Security)", "Authenticate(Security)", "Connect(Security)", "Figures(Security)", "Mode(Security)",
 		"ReportAnonymous(Security)", "Valid(Security)",
 	}
@@ -30,10 +32,12 @@ var (
 	filtered = []string{
 		"Derivations", "Groups", "Modules", "Queues", "Topics", "Transactions", "Views", "Secrets(Security)",
 	}
+	// overviews name no resource to a caller without permissions.
+	overviews = []string{"CheckFlow", "Flow", "Problems", "Tables"}
 	// forAnyPrincipal need only valid credentials.
 	forAnyPrincipal = []string{"Roles(Security)", "SecretEncryption(Security)", "Tokens(Security)", "WhoAmI(Security)"}
 	// withoutResult ignore a caller without permissions; TestTransactionsBelongToTheirID covers FailTransaction.
-	withoutResult = []string{"FailTransaction", "UndoReceive"}
+	withoutResult = []string{"FailTransaction", "NoteRefusedWrite", "UndoReceive"}
 )
 
 // sample returns a value in which every name is "raw" and every list has an element.
@@ -62,6 +66,9 @@ func call(ctx context.Context, m reflect.Value) (reflect.Value, error) {
 			args = append(args, sample(in))
 		}
 	}
+	if m.Type().IsVariadic() {
+		args = args[:len(args)-1]
+	}
 	out := m.Call(args)
 	err, _ := out[len(out)-1].Interface().(error)
 	return out[0], err
@@ -84,6 +91,7 @@ func unruled(facade any, suffix string, anonymous, nobody context.Context) (faul
 		result, err := call(nobody, m)
 		switch {
 		case slices.Contains(filtered, name) && err == nil && result.Len() == 0:
+		case slices.Contains(overviews, name) && err == nil && !strings.Contains(fmt.Sprint(result), "raw"):
 		case slices.Contains(forAnyPrincipal, name) && err == nil:
 		case !denied(err):
 			faults = append(faults, fmt.Sprintf("%s without permissions: %v, %v", name, result, err))

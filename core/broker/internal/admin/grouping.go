@@ -60,7 +60,7 @@ func (g groupings) routesRows(s metadata.Stage, plugin, output string) bool {
 	}
 	var b flow.Builder
 	b.Derivation("stage", "", output, []flow.Stage{stage})
-	return slices.ContainsFunc(b.Declared(metadata.History{Image: g.Image}.TopicsWithPrefix), func(e flow.Edge) bool {
+	return slices.ContainsFunc(b.Declared(g.Image.TopicsWithPrefix), func(e flow.Edge) bool {
 		t := g.Image.Topic(e.To.Name)
 		return e.Kind == flow.Route && t != nil && t.Compacted()
 	})

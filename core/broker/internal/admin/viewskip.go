@@ -10,7 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
-// SkipInView implements broker.Discards.SkipInView.
+// SkipInView implements broker.Broker.SkipInView.
 func (svc *Transforms) SkipInView(ctx context.Context, name string, skip api.ViewSkip) error {
 	if err := svc.Fresh.Refresh(ctx); err != nil {
 		return err

@@ -269,7 +269,7 @@ func (svc *Service) cut(ctx context.Context, id string, limit time.Duration) (*a
 
 // aliases returns BackupSession.Aliases. The flow that shows them is not restored with a single topic.
 func (svc *Service) aliases(ctx context.Context, image *metadata.Image) (map[string]json.RawMessage, error) {
-	if !(metadata.History{Image: image}).MakesPlainJSON() {
+	if !image.MakesPlainJSON() {
 		return nil, nil
 	}
 	all, listers := map[string]json.RawMessage{}, new(transform.TopicAliases)

@@ -89,7 +89,7 @@ func TestAHeldWebhookPassesTheNewSource(t *testing.T) {
 		reads.Add(1)
 		return []byte("event"), nil
 	}}
-	must(broker.Sources{Broker: b.Broker}.Receive(ctx, "hooks", request))(t)
+	must(b.Broker.ReceiveWebhook(ctx, "hooks", request))(t)
 	brokertest.WantValues(t, brokertest.ReadAll(t, b, "new", 1), "event")
 	if old := brokertest.ReadAll(t, b, "old", 1); len(old) > 0 || reads.Load() != 1 {
 		t.Errorf("the old source has stored %q, and the body was read %d times", old, reads.Load())

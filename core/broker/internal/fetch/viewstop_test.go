@@ -73,11 +73,11 @@ func TestAViewStopsItsReadersUntilTheRecordIsSkipped(t *testing.T) {
 		if v, err := b.View(t.Context(), "v"); err != nil || v.Stop == nil || v.Stop.Offset != at {
 			t.Fatalf("at offset %d, the view is %+v: %v", at, v, err)
 		}
-		if err := (broker.Discards{Broker: b.Broker}).SkipInView(t.Context(), "v", api.ViewSkip{Offset: at}); err != nil {
+		if err := b.Broker.SkipInView(t.Context(), "v", api.ViewSkip{Offset: at}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	err := broker.Discards{Broker: b.Broker}.SkipInView(t.Context(), "v", api.ViewSkip{Offset: 9})
+	err := b.Broker.SkipInView(t.Context(), "v", api.ViewSkip{Offset: 9})
 	brokertest.WantCode(t, "skip beyond the end", err, errcode.InvalidRequest)
 
 	brokertest.CloseBroker(t, b)
@@ -92,7 +92,7 @@ func TestAViewStopsItsReadersUntilTheRecordIsSkipped(t *testing.T) {
 func TestAQueueKeepsTheRecordsAtWhichItsViewStops(t *testing.T) {
 	t.Parallel()
 	b := stoppingView(t, t.TempDir())
-	if err := (broker.Discards{Broker: b.Broker}).SkipInView(t.Context(), "v", api.ViewSkip{Offset: 4}); err != nil {
+	if err := b.Broker.SkipInView(t.Context(), "v", api.ViewSkip{Offset: 4}); err != nil {
 		t.Fatal(err)
 	}
 	if _, _, err := b.PutQueue(t.Context(), "q", api.QueueSpec{Topic: "v", LeaseMS: time.Hour.Milliseconds()}, broker.OffsetSpec{}); err != nil {

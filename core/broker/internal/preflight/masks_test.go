@@ -173,7 +173,7 @@ func TestStoredMistakesAreReported(t *testing.T) {
 	f.topic("in")
 	f.topic("out")
 	problems := func() (texts []string) {
-		checked, err := broker.Flow{Broker: f.Broker.Broker}.Check(f.ctx)
+		checked, err := f.Broker.Broker.CheckFlow(f.ctx)
 		f.check(err)
 		for _, p := range checked.Problems {
 			texts = append(texts, p.Kind+" "+p.Name+": "+p.Detail)

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 )
 
@@ -97,7 +96,7 @@ func TestRetryAfterDelaysAllRequests(t *testing.T) {
 	w.put(w.spec())
 	w.produce("in", "first")
 	await(t, func() string {
-		return differ("failed requests", broker.Sinks{Broker: w.Broker.Broker}.Figures()[0].Failed.Load(), 1)
+		return differ("failed requests", w.Broker.Broker.SinkFigures()[0].Failed.Load(), 1)
 	})
 	w.produce("in", "second")
 	got := w.awaitRequests(3)
@@ -218,7 +217,7 @@ func TestMemoryIsBoundedDuringAnOutage(t *testing.T) {
 	}
 	w.put(w.spec())
 	w.awaitRequests(40)
-	buffered := func() int64 { return broker.Sinks{Broker: w.Broker.Broker}.Figures()[0].Buffered }
+	buffered := func() int64 { return w.Broker.Broker.SinkFigures()[0].Buffered }
 	if n := buffered(); n == 0 || n > requestMemory/16+50_000 {
 		t.Errorf("the sink holds %d bytes", n)
 	}

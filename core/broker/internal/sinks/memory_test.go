@@ -45,7 +45,7 @@ func (w *world) awaitDelivered(prefix string, n int64) {
 		if held := w.options.Admission.Sinks.InUse(); held > sinkMemory {
 			w.t.Fatalf("the sinks hold %d bytes, and have %d", held, sinkMemory)
 		}
-		for _, f := range (broker.Sinks{Broker: w.Broker.Broker}).Figures() {
+		for _, f := range w.Broker.Broker.SinkFigures() {
 			if strings.HasPrefix(f.Name, prefix) && f.Delivered.Load() < n {
 				difference = differ(f.Name, f.Delivered.Load(), n)
 			}

@@ -169,7 +169,7 @@ func TestAJoinWaitsForARouteThatOnlyTheModuleKnows(t *testing.T) {
 	s.derive("probes", "derived", s.stage)
 	s.putAt("raw", 0, 1, "a", "x1")
 	brokertest.ReadN(t, s.Broker, "rows", 0, 1)
-	graph, err := broker.Flow{Broker: s.Broker.Broker}.Describe(t.Context())
+	graph, err := s.Broker.Broker.Flow(t.Context())
 	s.must(err)
 	route := api.FlowEdge{From: api.FlowNode{Kind: "derivation", Name: "raw"}, To: api.FlowNode{Kind: "topic", Name: wasmtest.CommandTopic}, Kind: "route"}
 	if !slices.Contains(graph.Edges, route) {

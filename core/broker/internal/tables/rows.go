@@ -101,7 +101,7 @@ func notDeleted(name string, at lookup.Location) error {
 
 // isOrWasTable reports whether stages have read a topic by key. A hidden row is then missing, as it is for them.
 func isOrWasTable(image *metadata.Image, topic *metadata.Topic) bool {
-	return isTable(image, topic) || slices.Contains(metadata.History{Image: image}.FormerTables(), topic.ID)
+	return isTable(image, topic) || slices.Contains(image.FormerTables(), topic.ID)
 }
 
 func isTable(image *metadata.Image, topic *metadata.Topic) bool {

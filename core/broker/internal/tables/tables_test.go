@@ -105,7 +105,7 @@ func (s site) awaitTable(what string, done func(*api.Table) bool) (table *api.Ta
 	s.t.Helper()
 	replicatest.Await(s.t, what, func() bool {
 		var err error
-		table, err = broker.Tables{Broker: s.Broker.Broker}.Describe(s.t.Context(), "rows")
+		table, err = s.Broker.Broker.Table(s.t.Context(), "rows")
 		return err == nil && done(table)
 	})
 	return table

@@ -7,7 +7,7 @@ import (
 )
 
 // Discards handles the requests that acknowledge discarded records.
-type Discards struct{ Broker broker.Discards }
+type Discards struct{ Broker *broker.Broker }
 
 // AcknowledgePipeline handles POST /v1/topics/{topic}/pipeline/acknowledge.
 func (h Discards) AcknowledgePipeline(c *wire.Call) error {

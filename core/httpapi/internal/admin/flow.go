@@ -8,17 +8,17 @@ import (
 )
 
 // Flow handles the requests about that graph.
-type Flow struct{ Broker broker.Flow }
+type Flow struct{ Broker *broker.Broker }
 
 func (h Flow) Describe(c *wire.Call) error {
 	if err := wire.CheckParameters(c.HTTP.QueryArgs(), []string{"check"}); err != nil {
 		return err
 	}
-	describe := h.Broker.Describe
+	describe := h.Broker.Flow
 	if check, err := flag(c, "check"); err != nil {
 		return err
 	} else if check {
-		describe = h.Broker.Check
+		describe = h.Broker.CheckFlow
 	}
 	graph, err := describe(c.Ctx)
 	if err != nil {
@@ -32,7 +32,7 @@ func (h Flow) Copies(c *wire.Call) error {
 	if err := wire.CheckParameters(query, []string{"field"}); err != nil {
 		return err
 	}
-	copies, err := h.Broker.Copies(c.Ctx, c.Param(0), string(query.Peek("field")))
+	copies, err := h.Broker.FieldCopies(c.Ctx, c.Param(0), string(query.Peek("field")))
 	if err != nil {
 		return err
 	}

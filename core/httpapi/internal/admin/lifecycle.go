@@ -12,7 +12,7 @@ import (
 )
 
 // Lifecycle handles the requests that end an upgrade or a restore.
-type Lifecycle struct{ Broker broker.Operations }
+type Lifecycle struct{ Broker *broker.Broker }
 
 // Finalize handles POST /v1/cluster/finalize.
 func (h Lifecycle) Finalize(c *wire.Call) error { return respondWith(c, h.Broker.Finalize) }

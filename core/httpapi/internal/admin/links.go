@@ -9,14 +9,14 @@ import (
 )
 
 // Links handles the requests that only links have.
-type Links struct{ Broker broker.Links }
+type Links struct{ Broker *broker.Broker }
 
 func (h Links) Promote(c *wire.Call) error {
 	var request api.LinkPromotion
 	if err := c.Body.Decode(c.Ctx, &request); err != nil {
 		return err
 	}
-	promoted, err := h.Broker.Promote(c.Ctx, c.Param(0), request)
+	promoted, err := h.Broker.PromoteLink(c.Ctx, c.Param(0), request)
 	if err != nil {
 		return err
 	}
@@ -28,7 +28,7 @@ func (h Links) Save(c *wire.Call) error {
 	if err := c.Body.Decode(c.Ctx, &request); err != nil {
 		return err
 	}
-	saved, err := h.Broker.Save(c.Ctx, c.Param(0), request)
+	saved, err := h.Broker.SaveStranded(c.Ctx, c.Param(0), request)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // Problems handles GET /v1/problems.
-type Problems struct{ Broker broker.Problems }
+type Problems struct{ Broker *broker.Broker }
 
 func (h Problems) List(c *wire.Call) error {
 	query := c.HTTP.QueryArgs()
@@ -24,7 +24,7 @@ func (h Problems) List(c *wire.Call) error {
 			kinds = append(kinds, api.ProblemKind(kind))
 		}
 	}
-	problems, err := h.Broker.List(c.Ctx, kinds...)
+	problems, err := h.Broker.Problems(c.Ctx, kinds...)
 	if err != nil {
 		return err
 	}

@@ -9,10 +9,10 @@ import (
 )
 
 // Tables handles the requests for lookup tables.
-type Tables struct{ Broker broker.Tables }
+type Tables struct{ Broker *broker.Broker }
 
 func (h Tables) List(c *wire.Call) error {
-	tables, err := h.Broker.List(c.Ctx)
+	tables, err := h.Broker.Tables(c.Ctx)
 	if err != nil {
 		return err
 	}
@@ -20,7 +20,7 @@ func (h Tables) List(c *wire.Call) error {
 }
 
 func (h Tables) Describe(c *wire.Call) error {
-	table, err := h.Broker.Describe(c.Ctx, c.Param(0))
+	table, err := h.Broker.Table(c.Ctx, c.Param(0))
 	if err != nil {
 		return err
 	}

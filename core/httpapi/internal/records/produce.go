@@ -22,15 +22,13 @@ type Writer interface {
 	ProduceBatches(ctx context.Context, topic string, partition int32, body []byte) (*broker.ProduceResult, error)
 	ProduceRecords(ctx context.Context, topic string, recs []broker.InputRecord) (*broker.ProduceResult, error)
 	ProduceOnce(ctx context.Context, topic, key string, recs []broker.InputRecord) (*broker.ProduceResult, error)
-	AllocateProducerID(ctx context.Context) (int64, error)
 }
 
 // Producer handles produce requests.
 type Producer struct {
-	Broker       Writer
-	Transactions *broker.Broker
-	Intake       broker.Intake
-	Now          func() time.Time // the timestamp of records that have none
+	Broker *broker.Broker
+	Writer Writer
+	Now    func() time.Time // the timestamp of records that have none
 }
 
 // Request headers of a produce whose body is one value.
@@ -75,7 +73,7 @@ func (h Producer) Produce(c *wire.Call) error {
 		}
 	}
 	if errcode.Is(err, errcode.Overloaded) {
-		h.Intake.Refused(c.Ctx, topic, partition, err)
+		h.Broker.NoteRefusedWrite(c.Ctx, topic, partition, err)
 	}
 	if err != nil {
 		return err
@@ -183,10 +181,10 @@ func (h Producer) produceJSON(c *wire.Call, topic string, partition int32, body 
 func (h Producer) produceBatches(c *wire.Call, topic string, partition int32, body []byte) (*broker.ProduceResult, error) {
 	if c.HTTP.QueryArgs().Has(wire.ParameterTransaction) {
 		return h.produceIn(c, func(t record.Transaction) (*broker.ProduceResult, error) {
-			return h.Transactions.ProduceBatchesIn(c.Ctx, t, topic, partition, body)
+			return h.Broker.ProduceBatchesIn(c.Ctx, t, topic, partition, body)
 		})
 	}
-	return h.Broker.ProduceBatches(c.Ctx, topic, partition, body)
+	return h.Writer.ProduceBatches(c.Ctx, topic, partition, body)
 }
 
 // produceRecords writes records, only once if the request has a key.
@@ -198,13 +196,13 @@ func (h Producer) produceRecords(c *wire.Call, topic string, recs []broker.Input
 	}
 	if c.HTTP.QueryArgs().Has(wire.ParameterTransaction) {
 		return h.produceIn(c, func(t record.Transaction) (*broker.ProduceResult, error) {
-			return h.Transactions.ProduceRecordsIn(c.Ctx, t, topic, recs)
+			return h.Broker.ProduceRecordsIn(c.Ctx, t, topic, recs)
 		})
 	}
 	if key := c.HTTP.Request.Header.Peek(headerIdempotencyKey); len(key) > 0 {
-		return h.Broker.ProduceOnce(c.Ctx, topic, string(key), recs)
+		return h.Writer.ProduceOnce(c.Ctx, topic, string(key), recs)
 	}
-	return h.Broker.ProduceRecords(c.Ctx, topic, recs)
+	return h.Writer.ProduceRecords(c.Ctx, topic, recs)
 }
 
 // produceValue appends one record whose value is the body. The key and headers come from the

@@ -10,7 +10,7 @@ import (
 )
 
 // Rows handles the requests for rows.
-type Rows struct{ Broker broker.Tables }
+type Rows struct{ Broker *broker.Broker }
 
 // Get returns one row as a fetched record. The key is in the query, because clients and proxies rewrite a path that has
 // slashes, dots or an empty segment.

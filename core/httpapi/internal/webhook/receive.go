@@ -16,8 +16,8 @@ import (
 
 // Receiver handles webhooks. Its route must be wire.Route.Signed, which bounds the memory of all their bodies.
 type Receiver struct {
-	Sources broker.Sources
-	Now     func() time.Time
+	Broker *broker.Broker
+	Now    func() time.Time
 }
 
 // bodyCopies is how many copies of a body exist at most while it is verified, or converted to a batch.
@@ -43,7 +43,7 @@ func (h Receiver) Receive(c *wire.Call) error {
 		body = &payload
 		return body.Bytes(), c.Body.Memory.Add(bodyCopies * len(body.Bytes()))
 	}
-	outcome, err := h.Sources.Handle(c.Ctx, c.Param(0), webhook.Request{
+	outcome, err := h.Broker.ReceiveWebhook(c.Ctx, c.Param(0), webhook.Request{
 		Headers: &c.HTTP.Request.Header, Token: c.HTTP.QueryArgs().Peek("token"), Time: h.Now(), ReadBody: read,
 		Path: c.HTTP.URI().PathOriginal(), Query: c.HTTP.URI().QueryString(),
 	})

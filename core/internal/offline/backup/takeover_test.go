@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
@@ -20,7 +19,7 @@ func TestTakeOverJoinsTheSeries(t *testing.T) {
 		s := serve(t, dir)
 		defer s.stop()
 		if takeOver {
-			must(broker.Operations{Broker: s.broker}.TakeOver(ctx, false))(t)
+			must(s.broker.TakeOver(ctx, false))(t)
 		}
 		s.append(t, "a")
 		return must(r.Create(ctx, s.options))(t).ID
@@ -39,7 +38,7 @@ func TestTakeOverJoinsTheSeries(t *testing.T) {
 	expectKept("before a take-over", ofOriginal, ofCopy)
 
 	s := serve(t, first)
-	must(broker.Operations{Broker: s.broker}.TakeOver(ctx, false))(t)
+	must(s.broker.TakeOver(ctx, false))(t)
 	s.stop()
 	drill := backUp(copyOf(first), false)
 	expectKept("a copy of the successor", ofOriginal, ofCopy, drill)

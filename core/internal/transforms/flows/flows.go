@@ -27,7 +27,7 @@ type built struct {
 // build reuses the last graph if it can. A deployment makes an image for each of its changes, and most of them move no edge.
 func build(image *metadata.Image) *flow.Graph {
 	next := &built{image: image}
-	if last := latest.Load(); last != nil && (metadata.History{Image: last.image}).SameFlow(image, builtin.Name) {
+	if last := latest.Load(); last != nil && last.image.SameFlow(image, builtin.Name) {
 		next.graph = last.graph
 	} else {
 		next.graph = Builder(image).Graph()

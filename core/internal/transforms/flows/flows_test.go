@@ -111,7 +111,7 @@ func TestPlainJSONDoesNotDependOnEarlierQuestions(t *testing.T) {
 	without := applied(t, withTopics(t, 2), deriving(0, stagesWith("a")))
 	derived, written := applied(t, without, deriving(1, decoding)), applied(t, without, metadata.SetPipeline{Topic: "in1", Stages: decoding})
 	for i, image := range slices.Repeat([]*metadata.Image{without, derived, derived, without, written, written}, 2) {
-		if got := (metadata.History{Image: image}).MakesPlainJSON(); got != (image != without) {
+		if got := image.MakesPlainJSON(); got != (image != without) {
 			t.Errorf("question %d: got %t", i, got)
 		}
 	}

@@ -60,7 +60,7 @@ func TestARenamedFieldInPlainJSONCrossesTwoLinks(t *testing.T) {
 	b.want("masked", masked, masked)
 	c.want("masked", masked, masked)
 
-	_, err := broker.Links{Broker: c.Broker}.Promote(t.Context(), "b", api.LinkPromotion{Force: true})
+	_, err := c.Broker.PromoteLink(t.Context(), "b", api.LinkPromotion{Force: true})
 	kafkatest.Must(t, err)
 	c.derive("plain", "found", "filter", `{"keep":"value.email exists"}`, 0)
 	c.want("found", `"email"`, `"mail"`)
@@ -128,7 +128,7 @@ func TestAPromotedTopicWithTwoTimeUnitsCanBeTakenAsItIs(t *testing.T) {
 	a.putAvro("raw", timeIn("micros"), "\x06")
 	b.link("a", a, "plain")
 	b.want("plain", `"at":2`, `"at":3`)
-	_, err := broker.Links{Broker: b.Broker}.Promote(t.Context(), "a", api.LinkPromotion{Force: true})
+	_, err := b.Broker.PromoteLink(t.Context(), "a", api.LinkPromotion{Force: true})
 	kafkatest.Must(t, err)
 	const recent = `{"keep":"value.at > 2"}`
 	b.derive("plain", "refused", "filter", recent, 0)

@@ -229,7 +229,7 @@ func TestAWindowCountsMergedRecordsWithoutTheSource(t *testing.T) {
 	kafkatest.Must(t, err)
 	b.derive("merged", "paused", "aggregate", `{"size":"1m","grace":"0s"}`, api.IdleTimeoutOff)
 	b.awaitReport("paused", "link")
-	_, err = broker.Links{Broker: b.Broker}.Promote(t.Context(), "a", api.LinkPromotion{Force: true})
+	_, err = b.Broker.PromoteLink(t.Context(), "a", api.LinkPromotion{Force: true})
 	kafkatest.Must(t, err)
 	b.derive("merged", "promoted", "aggregate", `{"size":"1m","grace":"0s"}`, api.IdleTimeoutOff)
 	b.want("paused", `"count":2`, `"count":2`)

@@ -13,7 +13,6 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/wasmill/wasmill/core/admission"
-	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/internal/backoff"
 )
 
@@ -54,7 +53,7 @@ type Server struct {
 // NewServer makes a server for some APIs and ApiVersions.
 func NewServer(o Options, gate Gate, apis []API) *Server {
 	s := &Server{Options: o, apis: newTable(apis), gate: gate, lines: rate.NewLimiter(1, 20)}
-	s.waiting = broker.Intake{Broker: o.Broker}.Waiting
+	s.waiting = o.Broker.NoteWaitingWrite
 	s.bodies, s.overdraft = o.Admission.KafkaBodies, make(chan struct{}, 1)
 	s.calls, s.endCalls = context.WithCancel(context.Background())
 	s.open, s.endOpen = context.WithCancel(s.calls)

@@ -28,7 +28,7 @@ type problem struct {
 
 // addProblems adds the problems of some kinds, or of all.
 func (h *Health) addProblems(ctx context.Context, c *client.Client, kinds ...api.ProblemKind) error {
-	all, err := client.Monitor{Client: c}.Problems(ctx, kinds...)
+	all, err := c.Problems(ctx, kinds...)
 	if client.IsCode(err, errcode.NotFound) { // in a rolling upgrade, the broker can predate the list
 		all, err = health.Examine(ctx, h.source(c), kinds...)
 	}

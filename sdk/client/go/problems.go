@@ -8,11 +8,8 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 )
 
-// Monitor reports the health of a cluster.
-type Monitor struct{ Client *Client }
-
 // Problems lists the problems of the given kinds, or of all kinds, in the resources that the caller may describe.
-func (m Monitor) Problems(ctx context.Context, kinds ...api.ProblemKind) ([]api.ResourceProblem, error) {
+func (c *Client) Problems(ctx context.Context, kinds ...api.ProblemKind) ([]api.ResourceProblem, error) {
 	var out api.ProblemList
 	r := get("list problems", "/v1/problems")
 	r.required = "problems"
@@ -23,6 +20,6 @@ func (m Monitor) Problems(ctx context.Context, kinds ...api.ProblemKind) ([]api.
 		}
 		r.query = url.Values{"kinds": {strings.Join(names, ",")}}
 	}
-	err := m.Client.doJSON(ctx, r, nil, &out)
+	err := c.doJSON(ctx, r, nil, &out)
 	return out.Problems, err
 }
