@@ -19,12 +19,6 @@ func CheckAllowAWSIdentity(entries []string) error {
 	return err
 }
 
-// CheckAllowOutbound validates Options.AllowOutbound.
-func CheckAllowOutbound(entries []string) error {
-	_, err := outbound.NewDialer(entries)
-	return err
-}
-
 // OutboundSettings are the allow list and the proxy of links and sinks.
 type OutboundSettings = outbound.Settings
 

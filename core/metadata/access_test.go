@@ -172,7 +172,7 @@ func TestSecretInUseIsFrozen(t *testing.T) {
 	e.must(PutSecret{Name: "hmac", Value: "one"}, PutSecret{Name: "hmac", Value: `t"wo`}, use, PutSecret{Name: "hmac", Value: `t"wo`})
 	e.refuse(PutSecret{Name: "hmac", Value: "three"}, errcode.SecretInUse)
 	e.refuse(DeleteSecret{"hmac"}, errcode.SecretInUse)
-	config, _, err := e.Access().ExpandSecrets(e.Pipeline("orders").Stages[0])
+	config, _, err := e.Access().ExpandSecretsWith(e.Pipeline("orders").Stages[0], nil)
 	if err != nil || string(config) != `{"key":"t\"wo"}` {
 		t.Errorf("expanded to %s, %v", config, err)
 	}

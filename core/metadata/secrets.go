@@ -139,13 +139,8 @@ func SecretRefs(config json.RawMessage) []string {
 	return slices.Compact(names)
 }
 
-// ExpandSecrets returns a stage's configuration with each reference to one of s.Secrets replaced by the value, as a
-// JSON string. It also returns the values. It fails for an encrypted secret.
-func (a *Access) ExpandSecrets(s Stage) (config json.RawMessage, values []string, err error) {
-	return a.ExpandSecretsWith(s, nil)
-}
-
-// ExpandSecretsWith is ExpandSecrets with keys. The error is MODULE_UNAVAILABLE if they cannot decrypt a secret.
+// ExpandSecretsWith returns a stage's configuration with each reference to one of s.Secrets replaced by the value, as a
+// JSON string. It also returns the values. The error is MODULE_UNAVAILABLE if the keys cannot decrypt a secret.
 func (a *Access) ExpandSecretsWith(s Stage, keys *secretkey.Ring) (config json.RawMessage, values []string, err error) {
 	return a.expandSecrets(s, func(secret *Secret) (string, error) { return secret.Plaintext(keys) })
 }

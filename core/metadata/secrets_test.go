@@ -53,7 +53,7 @@ func TestEncryptedSecretInUse(t *testing.T) {
 	e.refuse(PutSecret{Name: "hmac", KeyID: "k", Ciphertext: "second"}, errcode.SecretInUse)
 	e.refuse(PutSecret{Name: "new", Value: "one", KeyID: "k", Ciphertext: "second"}, errcode.InvalidRequest)
 	e.refuse(PutSecret{Name: "new", KeyID: "k", Ciphertext: "second", SameValue: true}, errcode.InvalidRequest)
-	if config, _, err := e.Access().ExpandSecrets(pipeline.Stages[0]); !errcode.Is(err, errcode.ModuleUnavailable) {
+	if config, _, err := e.Access().ExpandSecretsWith(pipeline.Stages[0], nil); !errcode.Is(err, errcode.ModuleUnavailable) {
 		t.Errorf("without a key, the configuration is %s, %v", config, err)
 	}
 	e.must(DeletePipeline{Topic: "orders"}, use) // the state machine needs no key

@@ -102,14 +102,9 @@ func requirement(image *metadata.Image, topic string) serde.Requirement {
 	}
 }
 
-// CheckSchemas refuses the records of a request if one of them lacks a schema that the topic requires. The caller must
-// hold no share of the budget, unless all batches are decoded.
-func (l *Loader) CheckSchemas(ctx context.Context, budget *record.Budget, topic string, parts []Part) error {
-	return l.CheckInput(ctx, budget, nil, topic, parts)
-}
-
-// CheckInput is CheckSchemas for records that will pass p, the topic's write pipeline. If p encodes values, it checks
-// them itself.
+// CheckInput refuses the records of a request if one of them lacks a schema that the topic requires. If p, the topic's
+// write pipeline, encodes values, it checks them itself. The caller must hold no share of the budget, unless all batches
+// are decoded.
 func (l *Loader) CheckInput(ctx context.Context, budget *record.Budget, p *Pipeline, topic string, parts []Part) error {
 	required := requirement(l.Image(), topic)
 	if required.Key == schema.ClosedSubject {

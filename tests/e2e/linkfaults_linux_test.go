@@ -322,7 +322,7 @@ func TestLinkWithoutExpectedOffsetIsCaught(t *testing.T) {
 		source := startLinkEnd(t, harness.Options{})
 		target := startLinkEnd(t, harness.Options{Binary: harness.CombinedVariant(t, changes...)})
 		topic(t, source.c, "orders", 1)
-		must((client.Links{Client: target.c}).Connectors().Put(deadline(t), "old",
+		must(target.c.Links().Put(deadline(t), "old",
 			api.LinkSpec{From: api.KafkaConnection{Brokers: []string{source.Kafka}}, Topics: []string{"orders"}}))(t)
 		for n := range int64(3) {
 			produce(t, source.c, "orders", 0, fmt.Sprint(n))

@@ -66,7 +66,7 @@ func (e *linkEnd) until(condition func() error) {
 func (e *linkEnd) awaitLink(condition func(*api.Link) bool) (l *api.Link) {
 	e.t.Helper()
 	e.until(func() (err error) {
-		if l, err = (client.Links{Client: e.c}).Connectors().Describe(deadline(e.t), "old"); err == nil && !condition(l) {
+		if l, err = e.c.Links().Describe(deadline(e.t), "old"); err == nil && !condition(l) {
 			err = fmt.Errorf("the link is %s (%s): %+v", l.State, l.LastError, *l.Status)
 		}
 		return err

@@ -23,7 +23,7 @@ import (
 var allowLoopback = []string{"--allow-outbound", "127.0.0.1"}
 
 func sinksOf(c *client.Client) client.Connectors[api.SinkSpec, api.SinkStatus] {
-	return client.Sinks{Client: c}.Connectors()
+	return c.Sinks()
 }
 
 // awaitSink waits until a sink's description meets a condition.

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
-	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
 )
 
@@ -26,7 +25,7 @@ func TestASourceHasABodyLimitThatTheBrokerCanMeet(t *testing.T) {
 	b.Stop(t)
 
 	b = harness.Start(t, harness.Options{Data: b.Data, Args: []string{"--memory-limit=128MiB"}})
-	sources := client.Sources{Client: b.Client(t)}.Connectors()
+	sources := b.Client(t).Sources()
 	awaitState := func(state api.ConnectorState) string {
 		for ctx := deadline(t); ; <-time.After(20 * time.Millisecond) {
 			if s := must(sources.Describe(ctx, "in"))(t); s.State == state {

@@ -37,7 +37,7 @@ func putSource(t *testing.T, c *client.Client, name string, spec api.SourceSpec)
 	t.Helper()
 	must(client.NewSecurity(c).PutSecret(deadline(t), "hook", hookSecret))(t)
 	spec.Topic, spec.Secrets = "events", append(spec.Secrets, "hook")
-	must(client.Sources{Client: c}.Connectors().Put(deadline(t), name, spec))(t)
+	must(c.Sources().Put(deadline(t), name, spec))(t)
 }
 
 func standardHeaders(t *testing.T, secret, id string, at time.Time, body string) []string {
@@ -146,7 +146,7 @@ func TestSourcePipelineAndSchema(t *testing.T) {
 	refusal{code: errcode.InvalidRecord}.expect(t, hook(t, b, "untyped", "{}"))
 	wantStored(t, c, "events", "k", "r")
 	wantStored(t, c, wasmtest.CommandTopic, "x")
-	s := must(client.Sources{Client: c}.Connectors().Describe(ctx, "in"))(t)
+	s := must(c.Sources().Describe(ctx, "in"))(t)
 	if n := s.Status; s.State != api.ConnectorRunning || n.Stored != 3 || n.Duplicates != 2 || n.Filtered != 1 || n.Rejected != 4 {
 		t.Errorf("%s: %+v", s.State, n)
 	}
@@ -162,7 +162,7 @@ func TestSourceRefusalsAndRotation(t *testing.T) {
 	t.Parallel()
 	b := harness.Start(t, harness.Options{})
 	c, ctx := b.Client(t), deadline(t)
-	sources, security := client.Sources{Client: c}.Connectors(), client.NewSecurity(c)
+	sources, security := c.Sources(), client.NewSecurity(c)
 	topic(t, c, "events", 1)
 	putSource(t, c, "in", api.SourceSpec{MaxBodyBytes: 100})
 	signed := func(secret string, at time.Time) answer {

@@ -130,7 +130,7 @@ func (f *fixture) fetch(name string, partition int32) (records []recordtest.Stor
 }
 
 func (f *fixture) sinks() client.Connectors[api.SinkSpec, api.SinkStatus] {
-	return client.Sinks{Client: f.client}.Connectors()
+	return f.client.Sinks()
 }
 
 func (f *fixture) put() {

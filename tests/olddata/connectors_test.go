@@ -99,7 +99,7 @@ func checkSkipAndRules(t *testing.T, c *client.Client, name string) {
 
 // checkIcebergSink resumes a sink with another catalog, and waits for its first request.
 func checkIcebergSink(t *testing.T, c *client.Client, name string) {
-	ctx, sinks := deadline(t), client.Sinks{Client: c}.Connectors()
+	ctx, sinks := deadline(t), c.Sinks()
 	sink, err := sinks.Describe(ctx, name+"-lake")
 	succeed(t, err)
 	to := sink.Spec.Iceberg

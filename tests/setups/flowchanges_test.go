@@ -189,7 +189,7 @@ func (r *flowRun) pause(derivation string, paused bool) {
 }
 
 func (r *flowRun) pauseLink(paused bool) {
-	links := client.Links{Client: r.client}.Connectors()
+	links := r.client.Links()
 	alter := links.Resume
 	if paused {
 		alter = links.Pause

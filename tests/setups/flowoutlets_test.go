@@ -109,7 +109,7 @@ func (r *run) arrivals(name string, partitions int32, consumer string) (all []ar
 func (r *flowRun) awaitSink(o *outlet) {
 	ends := r.awaitEnds(o.stored)
 	r.until("wait for the sink of "+o.source.name, func() error {
-		found, err := client.Sinks{Client: r.client}.Connectors().Describe(r.ctx, o.source.name)
+		found, err := r.client.Sinks().Describe(r.ctx, o.source.name)
 		if err != nil {
 			return err
 		}

@@ -81,7 +81,7 @@ func (r *flowRun) skipInView(o *outlet) {
 // resumeBehindView resumes a sink that has halted at a record which its view now skips.
 func (r *flowRun) resumeBehindView(o *outlet, state api.ConnectorState) (err error) {
 	if state == api.ConnectorHalted && slices.ContainsFunc(r.skips, func(k skip) bool { return k.step == o.source.name }) {
-		_, err = client.Sinks{Client: r.client}.Connectors().Resume(r.ctx, o.source.name)
+		_, err = r.client.Sinks().Resume(r.ctx, o.source.name)
 	}
 	return err
 }
@@ -106,7 +106,7 @@ func (r *flowRun) skipEverywhere() {
 			continue
 		}
 		r.until("resume the sink of "+o.source.name, func() error {
-			found, err := client.Sinks{Client: r.client}.Connectors().Describe(r.ctx, o.source.name)
+			found, err := r.client.Sinks().Describe(r.ctx, o.source.name)
 			if err != nil {
 				return err
 			}

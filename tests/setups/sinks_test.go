@@ -97,7 +97,7 @@ func (r *run) createSink(t *topic, deadLetterTopic string) {
 		to.MaxAttempts = 5 // the endpoint's failures must not exhaust them
 	}
 	r.until("create the sink of "+t.name, func() error {
-		_, err := client.Sinks{Client: r.client}.Connectors().Put(r.ctx, t.name, api.SinkSpec{
+		_, err := r.client.Sinks().Put(r.ctx, t.name, api.SinkSpec{
 			Topic: t.name, BatchSize: 5, DeadLetterTopic: deadLetterTopic, HTTP: to,
 		})
 		return err
@@ -108,7 +108,7 @@ func (r *run) deleteSink(t *topic) {
 	if r.sinks[t] != nil {
 		delete(r.sinks, t)
 		r.until("delete the sink of "+t.name, func() error {
-			return ignore(client.Sinks{Client: r.client}.Connectors().Delete(r.ctx, t.name), client.CodeNotFound)
+			return ignore(r.client.Sinks().Delete(r.ctx, t.name), client.CodeNotFound)
 		})
 	}
 }
@@ -154,7 +154,7 @@ func (r *run) checkSink(t, stored *topic) {
 	// Only the sink of a view has dead letters: the view may fail on all of a partition's last records.
 	unexpected := func(warning string) bool { return t == stored || !strings.Contains(warning, "were all dead-lettered") }
 	r.until("wait for the sink of "+t.name, func() error {
-		found, err := client.Sinks{Client: r.client}.Connectors().Describe(r.ctx, t.name)
+		found, err := r.client.Sinks().Describe(r.ctx, t.name)
 		switch {
 		case err != nil:
 			return err

@@ -15,6 +15,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/transforms/statestore"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
@@ -93,7 +94,7 @@ func newFixture(tb testing.TB, dir string, o Options) *fixture {
 		f.manager.Close()
 		f.must(o.Store.Close())
 	})
-	f.binding, err = f.manager.Bind(image, []string{"t"}, nil, true)
+	f.binding, err = f.manager.BindFor(image, []string{"t"}, nil, User{Node: flow.View.Named("")})
 	f.must(err)
 	return f
 }

@@ -38,11 +38,6 @@ type User struct {
 // admitted reports whether each run must check the tables' fillers. A derivation calls AwaitFillers instead.
 func (u User) admitted() bool { return !u.Trial && u.Kind != flow.Derivation }
 
-// Bind is BindFor a view. Only counted lookups appear as hits and misses.
-func (m *Manager) Bind(image *metadata.Image, names []string, codecs Codecs, counted bool) (*Binding, error) {
-	return m.BindFor(image, names, codecs, User{Node: flow.View.Named(""), Trial: !counted})
-}
-
 // BindFor resolves table names.
 func (m *Manager) BindFor(image *metadata.Image, names []string, codecs Codecs, user User) (*Binding, error) {
 	b := &Binding{manager: m, codecs: codecs, user: user}

@@ -47,16 +47,3 @@ func (l LinkConnectors) Save(ctx context.Context, name string, request api.LinkS
 	}
 	return total, nil
 }
-
-// Links is the earlier way to reach Client.Links.
-type Links struct{ Client *Client }
-
-// Connectors returns the calls that links share with sinks and sources.
-func (l Links) Connectors() Connectors[api.LinkSpec, api.LinkStatus] {
-	return l.Client.Links().Connectors
-}
-
-// Promote is LinkConnectors.Promote.
-func (l Links) Promote(ctx context.Context, name string, request api.LinkPromotion) (*api.LinkPromoted, error) {
-	return l.Client.Links().Promote(ctx, name, request)
-}

@@ -6,9 +6,3 @@ import "github.com/wasmill/wasmill/core/api"
 func (c *Client) Sinks() Connectors[api.SinkSpec, api.SinkStatus] {
 	return Connectors[api.SinkSpec, api.SinkStatus]{Client: c, Kind: api.KindSink}
 }
-
-// Sinks is the earlier way to reach Client.Sinks.
-type Sinks struct{ Client *Client }
-
-// Connectors is Client.Sinks.
-func (s Sinks) Connectors() Connectors[api.SinkSpec, api.SinkStatus] { return s.Client.Sinks() }

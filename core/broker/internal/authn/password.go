@@ -26,13 +26,8 @@ const (
 
 var mechanisms = map[string]scram.HashGeneratorFcn{scramSHA256: scram.SHA256, scramSHA512: scram.SHA512}
 
-// NewCredentials derives the SCRAM credentials of a password. The first is for SCRAM-SHA-256.
-func NewCredentials(password string) ([]metadata.Credential, error) {
-	return RenewCredentials(nil, password)
-}
-
-// RenewCredentials is NewCredentials for a user, which may be nil. It keeps the user's salts: a SCRAM proof of the
-// replaced password can be recognized only if the client has used the same salt.
+// RenewCredentials derives the SCRAM credentials of a password, first those for SCRAM-SHA-256. It keeps the salts of the
+// user, which may be nil: a proof of the replaced password can be recognized only if the client has used the same salt.
 func RenewCredentials(u *metadata.User, password string) ([]metadata.Credential, error) {
 	if utf8.RuneCountInString(password) < minPasswordLength || len(password) > maxPasswordBytes {
 		return nil, errcode.New(errcode.InvalidRequest, "a password must have at least %d characters and at most %d bytes",

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -44,9 +43,6 @@ type Stage struct {
 	// Members, if set, are the only top-level fields that the module needs; see pipeline.StageSpec.Members. It must be
 	// nil with a Target. Without Paths, the module must not change values.
 	Members []string
-	// Redacted is added to Paths, or with KeepsPathNames to Later. Both are part of the released API of package transform.
-	Redacted       []schema.Path
-	KeepsPathNames bool
 	// Target is the format of the output.
 	Target Target
 	// KeyHash is set if the module searches keys, and replaces those with personal data by a hash.
@@ -67,11 +63,6 @@ type Stage struct {
 
 // Codecs returns the source of the stage's codecs. Its argument is the subject of the values in the stage's topic.
 func (c *Cache) Codecs(stage Stage) func(ctx context.Context, subject string) pipeline.Codec {
-	if stage.KeepsPathNames {
-		stage.Later = append(slices.Clip(stage.Later), stage.Redacted...)
-	} else {
-		stage.Paths = append(slices.Clip(stage.Paths), stage.Redacted...)
-	}
 	shared := &sharedStage{Stage: stage}
 	var decoded *admission.Budget
 	if c != nil && c.Memory != nil { // a slow stage leaves room for the others

@@ -21,7 +21,7 @@ type Copy struct {
 // Share is the memory for the copy's state.Table. Its filter and its buffer share as much again. Small copies leave their
 // shares to the others, which take at most twice their own: an idle table keeps its memory when the small ones grow.
 func (c *Copy) Share() int64 {
-	own := c.store.Share()
+	own := c.store.share(0)
 	if c.small.Load() {
 		return own
 	}

@@ -96,9 +96,6 @@ func newStore(fs vfs.FS, dir string, budget Budget, logger *slog.Logger) *Store 
 	return &Store{dir: dir, budget: budget, disk: newPatientFS(fs), logger: logger, writer: make(chan struct{}, 1)}
 }
 
-// Share is an equal part of the memory for tables. See Copy.Share.
-func (s *Store) Share() int64 { return s.share(0) }
-
 // share divides the memory for tables among the copies, apart from some that need at most minShare.
 func (s *Store) share(small int64) int64 {
 	return max((s.budget.Tables-small*minShare)/max(s.live.Load()-small, 1), minShare)
