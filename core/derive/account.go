@@ -52,8 +52,8 @@ func (b *balance) expireLookups(d *metadata.Derivation) {
 	}
 }
 
-// book keeps the account of one source partition, across the tasks that derive from it on this broker.
-type book struct {
+// outcomeCounts keeps the account of one source partition, across the tasks that derive from it on this broker.
+type outcomeCounts struct {
 	known atomic.Bool // a task has resumed since this broker last ceased to lead the partition
 	// join and late are stored in the state, and not with the account. join is nil unless the task joins.
 	join atomic.Pointer[account.JoinCounts]
@@ -67,99 +67,99 @@ type book struct {
 }
 
 // add counts records that the task has finished with.
-func (b *book) add(t account.Tally, d *metadata.Derivation, lost loss) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if c := &b.current; lost.any {
+func (o *outcomeCounts) add(t account.Tally, d *metadata.Derivation, lost loss) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if c := &o.current; lost.any {
 		c.record = lost.last
 		if t.Discarded() > 0 { // it is 0 if another step has discarded another part of the record
 			c.since = c.tally.ProblemSince(c.since, c.open(d), t)
 			c.version, c.resumed = d.Version, uint64(d.Resumed)
 		}
 	}
-	b.current.expireLookups(d)
-	b.current.tally.Add(t)
+	o.current.expireLookups(d)
+	o.current.tally.Add(t)
 }
 
 // noteCounters copies the counters from the state of a task. table may be nil. Only join, which comes first, and aggregate have any.
-func (b *book) noteCounters(p *transform.Pipeline, table *state.Table) {
+func (o *outcomeCounts) noteCounters(p *transform.Pipeline, table *state.Table) {
 	var late int64
 	if joins := p.TimeTraits().Joins; table != nil && (joins || p.Partitioning().Aggregates) {
 		for i, name := range p.StateNames() {
 			if counters := &table.Stage(name).Counters; i == 0 && joins {
-				b.join.Store(account.JoinCountsOf(counters.Total))
+				o.join.Store(account.JoinCountsOf(counters.Total))
 			} else {
 				late += counters.Total(account.LateCounter)
 			}
 		}
 	}
-	b.late.Store(late)
+	o.late.Store(late)
 }
 
-func (b *book) openParts() account.Partial {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.current.parts
+func (o *outcomeCounts) openParts() account.Partial {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.current.parts
 }
 
-func (b *book) setOpenParts(parts account.Partial) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.current.parts = parts
+func (o *outcomeCounts) setOpenParts(parts account.Partial) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.current.parts = parts
 }
 
-func (b *book) keyHistory() keyHistory {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return newKeyHistory(b.current.keys)
+func (o *outcomeCounts) keyHistory() keyHistory {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return newKeyHistory(o.current.keys)
 }
 
-func (b *book) noteKeys(keys byte) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.current.keys = keys
+func (o *outcomeCounts) noteKeys(keys byte) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.current.keys = keys
 }
 
 // prefix returns the stored form of the account.
-func (b *book) prefix(image *metadata.Image) string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (o *outcomeCounts) prefix(image *metadata.Image) string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	var stored []byte
-	if b.current.tally.HasLookups() && image.Upgraded() {
-		stored = b.current.tally.AppendLookups(binary.AppendUvarint([]byte{lookupsMark}, b.current.lookupsVersion))
+	if o.current.tally.HasLookups() && image.Upgraded() {
+		stored = o.current.tally.AppendLookups(binary.AppendUvarint([]byte{lookupsMark}, o.current.lookupsVersion))
 	}
-	stored = binary.AppendUvarint(append(stored, accountMark|b.current.keys|b.current.parts.Byte()), b.current.version)
-	return string(b.current.tally.Append(binary.AppendUvarint(stored, b.current.resumed)))
+	stored = binary.AppendUvarint(append(stored, accountMark|o.current.keys|o.current.parts.Byte()), o.current.version)
+	return string(o.current.tally.Append(binary.AppendUvarint(stored, o.current.resumed)))
 }
 
 // noteSaved records that the position of the current account is durable.
-func (b *book) noteSaved() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.saved = b.current
+func (o *outcomeCounts) noteSaved() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.saved = o.current
 }
 
 // restore returns to the account that is stored with a position, or else to the last saved one. It returns the plan.
-func (b *book) restore(stored string) (plan string, err error) {
+func (o *outcomeCounts) restore(stored string) (plan string, err error) {
 	found, plan, err := splitAccount(stored)
-	b.mu.Lock()
-	defer b.mu.Unlock()
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	if found != nil {
-		if found.tally.Discarded() == b.saved.tally.Discarded() { // no other leader has discarded anything
-			found.since, found.record = b.saved.since, b.saved.record
+		if found.tally.Discarded() == o.saved.tally.Discarded() { // no other leader has discarded anything
+			found.since, found.record = o.saved.since, o.saved.record
 		}
-		b.saved = *found
+		o.saved = *found
 	}
-	b.current = b.saved
+	o.current = o.saved
 	return plan, err
 }
 
-func (b *book) part(d *metadata.Derivation, now time.Time) account.Part {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.current.expireLookups(d)
-	part := b.current.tally.Part(b.current.open(d), now).Since(b.current.since)
-	part.Record, part.Account.Join, part.Account.Late = b.current.record, b.join.Load(), b.late.Load()
+func (o *outcomeCounts) part(d *metadata.Derivation, now time.Time) account.Part {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.current.expireLookups(d)
+	part := o.current.tally.Part(o.current.open(d), now).Since(o.current.since)
+	part.Record, part.Account.Join, part.Account.Late = o.current.record, o.join.Load(), o.late.Load()
 	return part
 }
 
@@ -189,6 +189,12 @@ func splitAccount(stored string) (_ *balance, plan string, err error) {
 	return &found, string(rest), nil
 }
 
+// withoutAccount is commit.Options.PlanOf.
+func withoutAccount(stored string) (plan string, err error) {
+	_, plan, err = splitAccount(stored)
+	return plan, err
+}
+
 // splitLookups is splitAccount for what follows lookupsMark.
 func splitLookups(stored []byte) (_ *balance, plan string, err error) {
 	version, size := binary.Uvarint(stored)
@@ -211,29 +217,23 @@ func splitLookups(stored []byte) (_ *balance, plan string, err error) {
 // Accounts returns the accounts of the source partitions of a derivation that this broker leads, by partition. A
 // partition is absent until its task has read the stored account.
 func (m *Manager) Accounts(id uint64) map[int32]account.Part {
-	m.mu.Lock()
-	var tasks []*task
-	if d := m.running[id]; d != nil {
-		tasks = d.tasks
-	}
-	m.mu.Unlock()
 	parts, now := map[int32]account.Part{}, time.Now()
-	for _, t := range tasks {
-		if t.source.Leads() && t.book.known.Load() {
-			part := t.book.part(t.meta, now)
+	for _, t := range m.tasksOf(id) {
+		if t.Source.Leads() && t.counts.known.Load() {
+			part := t.counts.part(t.Meta, now)
 			if since := t.failingSince.Load(); since != 0 && t.failed.Load() != nil {
 				part.FailingSince = time.UnixMilli(since).UTC()
 			}
-			parts[t.number] = part
+			parts[t.Number] = part
 		}
 	}
 	return parts
 }
 
-// bookOf returns the book of a source partition.
-func (d *derivation) bookOf(number int32) *book {
-	if d.books[number] == nil {
-		d.books[number] = new(book)
+// countsOf returns the counts of a source partition.
+func (d *derivation) countsOf(number int32) *outcomeCounts {
+	if d.counts[number] == nil {
+		d.counts[number] = new(outcomeCounts)
 	}
-	return d.books[number]
+	return d.counts[number]
 }

@@ -7,18 +7,20 @@ import (
 	"slices"
 	"time"
 
+	"github.com/wasmill/wasmill/core/derive/internal/commit"
+	"github.com/wasmill/wasmill/core/derive/internal/step"
 	"github.com/wasmill/wasmill/core/internal/transforms/answers"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
-// A lookup table changes, but a repeated stretch must have the results of the first attempt. Each stretch therefore gets
+// A lookup table changes, but a repeated segment must have the results of the first attempt. Each segment therefore gets
 // one answer for each key, and these are made durable in this order:
 //
 //	the answers, in the answer log  →  the outputs  →  the saved position  →  the deletion of the answers
 //
-// A stretch that begins inside the range of an answer log entry uses its answers and ends with that range.
+// A segment that begins inside the range of an answer log entry uses its answers and ends with that range.
 
 // maxAnswerLogBytes of answers cause a save. They bound what a task loads when it resumes.
 const maxAnswerLogBytes = 8 << 20
@@ -42,10 +44,8 @@ type AnswerLog interface {
 
 // answerLog is what a task knows of its AnswerLog.
 type answerLog struct {
-	logs   AnswerLogs
-	meta   *metadata.Derivation
-	number int32
-	source Source
+	step.Partition
+	logs AnswerLogs
 
 	entries []answers.Entry // oldest first; only those that were loaded have their answers
 	end     int64           // offset
@@ -64,20 +64,20 @@ func readsTables(d *metadata.Derivation) bool {
 // open fences earlier leaders at the answer log and loads its entries.
 func (l *answerLog) open(ctx context.Context, fence partition.Fence) error {
 	l.entries, l.bytes = nil, 0
-	switch reads := readsTables(l.meta); {
+	switch reads := readsTables(l.Meta); {
 	case l.logs == nil && reads:
 		return errors.New("derive.Options.AnswerLogs is not set")
-	case l.logs == nil || !reads && !l.logs.Exists(l.meta.ID):
+	case l.logs == nil || !reads && !l.logs.Exists(l.Meta.ID):
 		return nil
 	}
-	if err := l.logs.Create(ctx, l.meta, l.number); err != nil {
+	if err := l.logs.Create(ctx, l.Meta, l.Number); err != nil {
 		return err
 	}
-	log, fetch, err := l.logs.Open(l.meta.ID, l.number)
+	log, fetch, err := l.logs.Open(l.Meta.ID, l.Number)
 	if err != nil {
 		return err
 	}
-	last, _, err := log.Claim(ctx, fence, answerLogOriginOf(l.meta.ID))
+	last, _, err := log.Claim(ctx, fence, step.AnswerLogOrigin(l.Meta.ID))
 	if err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (l *answerLog) open(ctx context.Context, fence partition.Fence) error {
 		return err
 	}
 	for i := range entries { // a recovery may have shortened the source
-		entries[i].End = min(entries[i].End, l.source.Bounds().HighWatermark)
+		entries[i].End = min(entries[i].End, l.Source.Bounds().HighWatermark)
 	}
 	l.entries, l.end, l.count = entries, end, last.Next
 	return nil
@@ -110,41 +110,41 @@ func (l *answerLog) find(version uint64, begin, end int64) (*answers.Set, int64)
 	return nil, end
 }
 
-// withTables returns the context for the stretch's runs, and may shorten the stretch. It waits until the tables have
-// every row that was committed before the stretch's records were read. After a refusal of the whole stretch, it ignores
+// withTables returns the context for the segment's runs, and may shorten the segment. It waits until the tables have
+// every row that was committed before the segment's records were read. After a refusal of the whole segment, it ignores
 // the earlier answers, so that a corrected row can end the failure.
-func (s *stretch) withTables(ctx context.Context) (context.Context, error) {
-	if !s.through.ReadsTables() {
+func (s *segment) withTables(ctx context.Context) (context.Context, error) {
+	if !s.pipeline.ReadsTables() {
 		return ctx, nil
 	}
-	earlier, end := s.answerLog.find(s.plan.Version, s.begin, s.end)
-	if s.end = end; earlier != nil && (!s.refused || s.finishing() || s.unknown != nil) {
+	earlier, end := s.task.answers.find(s.Plan.Version, s.Begin, s.End)
+	s.End = end
+	if w := s.task.commit; earlier != nil && (!w.Refused() || w.Repeating() || w.Unverified() != nil) {
 		s.answers.Earlier = *earlier
 	}
-	return pipeline.WithTables(ctx, s.answers.Hook()), s.through.SyncTables(ctx)
+	return pipeline.WithTables(ctx, s.answers.Hook()), s.pipeline.SyncTables(ctx)
 }
 
 // storeAnswers makes the answers for the records up to next durable, unless the answer log has them.
-func (s *stretch) storeAnswers(ctx context.Context, next int64) error {
+func (s *segment) storeAnswers(ctx context.Context, next int64) error {
 	if !s.answers.New {
 		return nil
 	}
-	entry := answers.Entry{Version: s.plan.Version, Begin: s.begin, End: next, Answers: s.answers.Kept}
-	return s.answerLog.append(ctx, entry, partition.Append{Fence: s.fence, Guard: s.guard})
+	entry := answers.Entry{Version: s.Plan.Version, Begin: s.Begin, End: next, Answers: s.answers.Kept}
+	return s.task.answers.append(ctx, entry, s.task.commit)
 }
 
-// append makes an entry durable, under the fence and guard of by.
-func (l *answerLog) append(ctx context.Context, entry answers.Entry, by partition.Append) error {
+// append makes an entry durable, under the fence of w.
+func (l *answerLog) append(ctx context.Context, entry answers.Entry, w *commit.Writer) error {
 	data, records, err := entry.Batches(time.Now())
 	if err != nil {
 		return err
 	}
-	log, _, err := l.logs.Open(l.meta.ID, l.number)
+	log, _, err := l.logs.Open(l.Meta.ID, l.Number)
 	if err != nil {
 		return err
 	}
-	by.Data, by.Positions = data, []partition.Position{partition.OffsetPosition(answerLogOriginOf(l.meta.ID), l.count+1)}
-	done, err := log.Append(ctx, by)
+	done, err := log.Append(ctx, w.Fenced(data, partition.OffsetPosition(step.AnswerLogOrigin(l.Meta.ID), l.count+1)))
 	if err != nil {
 		return err
 	}
@@ -155,17 +155,6 @@ func (l *answerLog) append(ctx context.Context, entry answers.Entry, by partitio
 	entry.Offset, entry.Answers = done.BaseOffset, answers.Set{} // a retry loads them
 	l.entries = append(l.entries, entry)
 	return log.Sync(ctx)
-}
-
-// saveAndTrim saves the position under the active plan, and deletes the answers before it.
-func (t *task) saveAndTrim(ctx context.Context) error {
-	if err := t.save(ctx, t.plan); err != nil {
-		return err
-	}
-	if err := t.shuffle.trim(ctx); err != nil {
-		return err
-	}
-	return t.answerLog.trim(ctx, min(t.saved, t.next.Load()))
 }
 
 // trim deletes the entries that end at or before a saved position.
@@ -180,9 +169,9 @@ func (l *answerLog) trim(ctx context.Context, saved int64) error {
 	if needed == 0 {
 		return nil
 	}
-	log, _, err := l.logs.Open(l.meta.ID, l.number)
+	log, _, err := l.logs.Open(l.Meta.ID, l.Number)
 	if err == nil {
-		err = l.source.Sync(ctx) // a power loss must not take the saved position and leave the deletion
+		err = l.Source.Sync(ctx) // a power loss must not take the saved position and leave the deletion
 	}
 	if err == nil {
 		_, err = log.DeleteRecords(ctx, before)

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wasmill/wasmill/core/derive/internal/step"
 	"github.com/wasmill/wasmill/core/internal/lookup"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/internal/transforms/answers"
@@ -65,7 +66,7 @@ func (f *tableFlow) Fetch(
 	case <-time.After(wait):
 	case <-ctx.Done():
 	}
-	got, err := f.table.FetchDurable(nil, offsets[0], stretchBytes)
+	got, err := f.table.FetchDurable(nil, offsets[0], step.SegmentBytes)
 	return errors.Join(err, visit(0, &lookup.Fetched{Batches: got.Batches, Next: got.Next, End: got.HighWatermark}))
 }
 
@@ -94,7 +95,7 @@ func (f *tableFlow) answerLog() *fakePartition { return f.at(answerLogOf(f.id())
 func (f *tableFlow) awaitDone() {
 	f.t.Helper()
 	f.await("the position is saved and the answers are deleted", func() bool {
-		if saved, _ := f.source.savedPosition(originOf(f.id(), 0)); saved < f.source.DurableEnd() {
+		if saved, _ := f.source.savedPosition(step.Origin(f.id(), 0)); saved < f.source.DurableEnd() {
 			return false
 		}
 		b := f.answerLog().Bounds()
@@ -125,7 +126,7 @@ func (j answerLogs) Create(_ context.Context, d *metadata.Derivation, number int
 func (j answerLogs) Open(id uint64, number int32) (AnswerLog, answers.Fetch, error) {
 	p := j.at(answerLogOf(id), int(number))
 	return p, func(_ context.Context, offset int64) ([]byte, int64, error) {
-		f, err := p.FetchDurable(nil, max(offset, p.Bounds().LogStart), stretchBytes)
+		f, err := p.FetchDurable(nil, max(offset, p.Bounds().LogStart), step.SegmentBytes)
 		return f.Batches, f.Next, err
 	}, nil
 }
@@ -147,7 +148,7 @@ func TestLookups(t *testing.T) {
 }
 
 // underKills sends records for a few keys, and kills the derivation after a few appends. All rows change with every batch
-// and every kill. The restart finds more records than the first attempt, so its stretches are others.
+// and every kill. The restart finds more records than the first attempt, so its segments are others.
 func (f *tableFlow) underKills(row func(*rand.Rand) string) (sent []string) {
 	const keys = 3
 	random := rand.New(rand.NewPCG(1, 2))

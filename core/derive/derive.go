@@ -1,75 +1,36 @@
-// Package derive keeps derivations going: each takes what is written to a topic through a pipeline into
-// other topics, exactly once, with one task per partition of the source.
+// Package derive runs derivations. Each takes the records of a topic through a pipeline into other topics, exactly once,
+// with one task per source partition.
 //
-// Exactly once: what a stretch of the source becomes is written to each partition of the outputs in one
-// entry, together with the position of the task: the source offset up to which that partition has
-// everything. A stretch that is run again, after a crash or an error, leaves out for each partition the
-// records below the position that the partition has. The source partition keeps a position too, from which
-// a restart goes on: the saved position of the task. With it is saved what decides where records go, so that
-// a repetition sends each where it went, although the derivation was replaced and topics grew: see plan.go.
+// A task derives one segment, a range of source records, at a time. Its loop is task.process:
 //
-// Flush modes may differ, and change. So records are derived only when no power loss takes them from the source any
-// more, and a position is saved only when none takes what was derived before it: see durable.go.
+//	read       task.read          fetches durable records
+//	limit      task.limit         waits for the records that precede them elsewhere (package order)
+//	transform  segment.transform  runs records and ticks through the stages, from an input to an output
+//	write      segment.write      appends the results with the task's position (package commit)
+//	tick       State.Tick         appends the watermark to the source (package eventtime)
+//	save       task.save          writes a checkpoint of the state, and saves the position
+//
+// A repartitioned derivation has heads, whose output is a shuffle topic, and a tail, whose input is that topic.
 package derive
 
 import (
 	"context"
 	"log/slog"
-	"time"
 
+	"github.com/wasmill/wasmill/core/derive/internal/commit"
+	"github.com/wasmill/wasmill/core/derive/internal/step"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
 )
 
-// Destination is a partition that records are derived into. It may be on another broker.
-type Destination interface {
-	// Position is how far an origin's records have been written there; false if none ever was.
-	Position(ctx context.Context, origin string) (partition.Position, bool, error)
-	// Claim is Position for a leader of the source that may have had others before it: what they send is not written any
-	// more.
-	Claim(ctx context.Context, f partition.Fence, origin string) (partition.Position, bool, error)
-	// Append writes batches and positions in one entry, unless all positions are reached already.
-	Append(ctx context.Context, a partition.Append) (partition.Appended, error)
-	// Sync makes durable everything that was written before, whatever the topic's flush mode is.
-	Sync(ctx context.Context) error
-}
-
-// Source is a partition that is followed. There is a replica of it on this broker: its task rests while another one leads.
-type Source interface {
-	Destination // for the saved position
-	// ReplicatedPosition is Position as far as this broker's replica knows it.
-	ReplicatedPosition(origin string) (partition.Position, bool)
-	// Leads reports whether this broker leads it.
-	Leads() bool
-	// Fence is the leadership under which what is derived from it is written.
-	Fence() (partition.Fence, error)
-	// Name is topic/partition.
-	Name() string
-	// Bounds is where its readable records begin and end.
-	Bounds() partition.Bounds
-	// DurableEnd is the offset below which no power loss takes a record.
-	DurableEnd() int64
-	// FetchDurable appends batches below DurableEnd to dst, as partition.FetchDurable does.
-	FetchDurable(dst []byte, offset int64, maxBytes int) (partition.Fetched, error)
-	// OffsetForTime is the offset of the first record that is not older than at; the end when there is none.
-	OffsetForTime(ctx context.Context, at time.Time) (int64, error)
-	// Advanced is closed when there is something past offset, durable or not, or never will be.
-	Advanced(offset int64) <-chan struct{}
-}
-
-// Topics finds the topics and partitions that records are derived into.
-type Topics interface {
-	transform.Topics
-	// All are the topics that may be written to, in any order.
-	All(yield func(transform.Topic) bool)
-	// Followed reports whether some derivation reads a topic.
-	Followed(name string) bool
-	// Destination finds a partition of a topic that Topic has returned. Errors are those of the partition's
-	// place, and UNKNOWN_TOPIC_OR_PARTITION when the topic was deleted meanwhile.
-	Destination(t transform.Topic, number int32) (Destination, error)
-}
+// The partitions and topics that a broker provides.
+type (
+	Destination = step.Destination
+	Source      = step.Source
+	Topics      = commit.Topics
+)
 
 // Options make a Manager. All are required but AtStart, Load, Guard, State, AnswerLogs, Flow, NoteStrays and ManualTime.
 type Options struct {
@@ -119,6 +80,14 @@ type SourceAt struct {
 	Err    error // why it cannot be followed now; then Source is nil
 }
 
+// DerivationOf returns the id of the derivation whose position is kept under an origin; false if it is another's.
+func DerivationOf(origin string) (id uint64, ok bool) { return step.DerivationOf(origin) }
+
+// SavedOffset returns the offset at which a step of a derivation would resume in a replica of its source.
+func SavedOffset(source *partition.Partition, number int32, id uint64) (next int64, found bool) {
+	return partition.SavedOffset(source, step.Origin(id, number))
+}
+
 // Progress is how far a derivation has come in one partition of its source.
 type Progress struct {
 	Partition  int32
@@ -127,7 +96,7 @@ type Progress struct {
 	Err        string
 	// Led is whether this broker leads the partition: then what it says counts.
 	Led bool
-	// The partition may be in the middle of a stretch by any version from First to Last.
+	// The partition may be in the middle of a segment by any version from First to Last.
 	First, Last uint64
 	// StreamTime and WaitingFor are as in api.DerivationProgress. Manager.AddStreamTimes sets them.
 	StreamTime int64

@@ -76,7 +76,7 @@ func TestDestinationsFailAndReturn(t *testing.T) {
 	}
 }
 
-// TestNothingIsWrittenUnseen: an output that has a part of a stretch already, and whose position cannot be
+// TestNothingIsWrittenUnseen: an output that has a part of a segment already, and whose position cannot be
 // read, gets nothing although it takes appends. When it answers again it gets what it lacks, once.
 func TestNothingIsWrittenUnseen(t *testing.T) {
 	c := newCluster(map[string]int{"source": 1, "derived": 1})

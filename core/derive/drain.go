@@ -11,16 +11,10 @@ type Drain struct {
 
 // Drains describes the source partitions of a derivation that this broker leads.
 func (m *Manager) Drains(id uint64) map[int32]Drain {
-	m.mu.Lock()
-	var tasks []*task
-	if d := m.running[id]; d != nil {
-		tasks = d.tasks
-	}
-	m.mu.Unlock()
 	drains := map[int32]Drain{}
-	for _, t := range tasks {
-		if t.source.Leads() {
-			drains[t.number] = Drain{Saved: t.stored.Load(), Stopped: t.meta.Held && t.stopped.Load(), Err: t.progress().Err}
+	for _, t := range m.tasksOf(id) {
+		if t.Source.Leads() {
+			drains[t.Number] = Drain{Saved: t.commit.Stored(), Stopped: t.Meta.Held && t.stopped.Load(), Err: t.progress().Err}
 		}
 	}
 	return drains

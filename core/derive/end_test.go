@@ -131,7 +131,7 @@ func TestBeginIsSavedFirst(t *testing.T) {
 	}
 }
 
-// TestEndFinishesWhatIsBeingWritten: a stretch of which one output is written gets to the others too when the
+// TestEndFinishesWhatIsBeingWritten: a segment of which one output is written gets to the others too when the
 // derivation ends meanwhile.
 func TestEndFinishesWhatIsBeingWritten(t *testing.T) {
 	c := newCluster(map[string]int{"source": 1, "derived": 2})

@@ -17,7 +17,7 @@ func trapping(n int) []record.Record {
 	return recordtest.Values(slices.Repeat([]string{"t"}, n)...)
 }
 
-// TestFailingModuleOnRepetition: a stretch with many records that a module fails on is written in part. Its
+// TestFailingModuleOnRepetition: a segment with many records that a module fails on is written in part. Its
 // repetition, which finds the breaker open, derives the other records once, also those in batches behind.
 func TestFailingModuleOnRepetition(t *testing.T) {
 	deadLetter := commands

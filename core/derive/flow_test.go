@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/derive/internal/step"
 	"github.com/wasmill/wasmill/core/internal/transforms/statestore"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
@@ -258,7 +259,7 @@ func (c changelogs) Open(id uint64, number int32) (Destination, statestore.Fetch
 	}
 	p := c.at(changelogOf(id), int(number))
 	return p, func(_ context.Context, offset int64) ([]byte, int64, error) {
-		f, err := p.FetchDurable(nil, offset, stretchBytes)
+		f, err := p.FetchDurable(nil, offset, step.SegmentBytes)
 		return f.Batches, f.Next, err
 	}, nil
 }

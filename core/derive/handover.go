@@ -6,19 +6,18 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
+	"github.com/wasmill/wasmill/core/derive/internal/step"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
 )
 
-// handover passes the state of a partition from the head of a derivation that was repartitioned while it ran to the tail's
+// A handover passes the state of a partition from the head of a derivation that was repartitioned while it ran to the tail's
 // partition of the same number; see metadata.Shuffle.Inherited. Both use the same changelog:
 //
 //	head: last checkpoint → mark in the changelog → plan of the new version
 //	tail:                   sees the mark → loads the head's checkpoint → writes its own checkpoints
 //
 // A head that finds the mark no longer uses the state.
-type handover struct{ *task }
 
 // maxHandoverWait is how long a tail waits for the mark before it reports that as an error.
 const maxHandoverWait = time.Second
@@ -28,79 +27,73 @@ var (
 	errUnknownHandover = errors.New("the derivation was repartitioned, but this broker does not know that yet; if this persists, replay it")
 )
 
-// inherits reports whether the state of the task's partition passes from the head to the tail.
-func (h handover) inherits() bool {
-	s := h.meta.Declared().Shuffle
-	return s != nil && h.number < s.Inherited
+// inheritsState reports whether the state of a partition passes from the head to the tail.
+func inheritsState(p *step.Partition) bool {
+	s := p.Meta.Declared().Shuffle
+	return s != nil && p.Number < s.Inherited
 }
 
-// follows reports whether a version of a head leaves the state to the tail.
-func (h handover) follows(version uint64) bool {
-	d := h.meta.Declared()
-	if h.meta.IsTail() || d.Shuffle == nil || d.Shuffle.Inherited == 0 {
+// leavesToTail reports whether a version of a head leaves the state to the tail.
+func (c *checkpointer) leavesToTail(version uint64) bool {
+	d := c.Meta.Declared()
+	if c.Meta.IsTail() || d.Shuffle == nil || d.Shuffle.Inherited == 0 {
 		return false
 	}
 	r := d.RetiredVersion(version)
 	return r == nil || r.Shuffle != nil
 }
 
-func (h handover) marked(ctx context.Context, log Destination) (bool, error) {
-	_, found, err := log.Position(ctx, handoverOriginOf(h.meta.Declared().ID))
+func (c *checkpointer) hasMark(ctx context.Context, log Destination) (bool, error) {
+	_, found, err := log.Position(ctx, step.HandoverOrigin(c.Meta.Declared().ID))
 	return found, err
 }
 
-// given reports whether the task is a head that has written the mark.
-func (h handover) given(ctx context.Context, log Destination) (bool, error) {
-	if h.meta.IsTail() {
+// hasHandedOver reports whether the task is a head that has written the mark.
+func (c *checkpointer) hasHandedOver(ctx context.Context, log Destination) (bool, error) {
+	if c.Meta.IsTail() {
 		return false, nil
 	}
-	found, err := h.marked(ctx, log)
-	if found && !h.inherits() {
+	found, err := c.hasMark(ctx, log)
+	if found && !inheritsState(&c.Partition) {
 		return false, errUnknownHandover
 	}
 	return found, err
 }
 
-// give follows the checkpoint that precedes a plan. It does nothing unless that plan leaves the state to the tail.
-func (h handover) give(ctx context.Context, plan transform.Plan) error {
-	if !h.follows(plan.Version) || h.table == nil && h.follows(h.plan.Version) {
+// handOver follows the checkpoint that precedes a plan. It does nothing unless that plan leaves the state to the tail.
+func (c *checkpointer) handOver(ctx context.Context, plan transform.Plan) error {
+	if !c.leavesToTail(plan.Version) || c.table == nil && c.leavesToTail(c.commit.Plan().Version) {
 		return nil
 	}
-	log, _, err := h.State.Changelogs.Open(h.meta.StateID(), h.number)
+	log, _, err := c.options.Changelogs.Open(c.Meta.StateID(), c.Number)
 	if err != nil {
 		return err
 	}
-	mark := partition.OffsetPosition(handoverOriginOf(h.meta.ID), 1)
-	if _, err := log.Append(ctx, partition.Append{Positions: []partition.Position{mark}, Fence: h.fence, Guard: h.guard}); err != nil {
+	mark := partition.OffsetPosition(step.HandoverOrigin(c.Meta.ID), 1)
+	if _, err := log.Append(ctx, c.commit.Fenced(nil, mark)); err != nil {
 		return err
 	}
-	h.table = nil
-	h.local.drop()
+	c.table = nil
+	c.local.drop()
 	if err := log.Sync(ctx); err != nil {
 		return err
 	}
-	// The timestamps of the stateful stages' outputs say nothing about the records that the head writes from now on.
-	if h.lane.Shifted && len(h.meta.Stages) > 0 { // its own stages may have changed them
-		h.lane.Source = streamtime.Unknown
-	}
-	h.lane.Output, h.lane.Shifted = streamtime.Unknown, false
-	lane := partition.OffsetPosition(laneOriginOf(h.meta.ID, h.number), h.next.Load())
-	lane.Plan = h.lane.Encode()
-	_, err = h.source.Append(ctx, partition.Append{Positions: []partition.Position{lane}})
+	c.time.ForgetOutputs()
+	_, err = c.Source.Append(ctx, partition.Append{Positions: []partition.Position{c.time.Position()}})
 	return err
 }
 
-// await returns the checkpoint from which a task without one of its own starts. Its Next is -1 if there is none.
-func (h handover) await(ctx context.Context, log Destination) (partition.Position, error) {
-	none := partition.OffsetPosition(h.origin, -1)
-	if !h.meta.IsTail() || !h.inherits() {
+// awaitHandover returns the checkpoint from which a task without one of its own starts. Its Next is -1 if there is none.
+func (c *checkpointer) awaitHandover(ctx context.Context, log Destination) (partition.Position, error) {
+	none := partition.OffsetPosition(c.Origin, -1)
+	if !c.Meta.IsTail() || !inheritsState(&c.Partition) {
 		return none, nil
 	}
 	for deadline := time.Now().Add(maxHandoverWait); time.Now().Before(deadline); {
-		if found, err := h.marked(ctx, log); err != nil {
+		if found, err := c.hasMark(ctx, log); err != nil {
 			return none, err
 		} else if found {
-			return h.lastOfHead(ctx, log)
+			return c.lastOfHead(ctx, log)
 		}
 		select {
 		case <-ctx.Done():
@@ -111,8 +104,8 @@ func (h handover) await(ctx context.Context, log Destination) (partition.Positio
 	return none, errNoHandover
 }
 
-func (h handover) lastOfHead(ctx context.Context, log Destination) (partition.Position, error) {
-	last, found, err := log.Position(ctx, originOf(h.meta.Declared().ID, h.number))
+func (c *checkpointer) lastOfHead(ctx context.Context, log Destination) (partition.Position, error) {
+	last, found, err := log.Position(ctx, step.Origin(c.Meta.Declared().ID, c.Number))
 	if err == nil && !found {
 		err = fmt.Errorf("take over the state: %w", errStateLost)
 	}

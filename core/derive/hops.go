@@ -17,7 +17,7 @@ const (
 )
 
 // countHop makes the hops of a record that leaves the pipeline right.
-func (s *stretch) countHop(l *pipeline.Leaving) error {
+func (s *segment) countHop(l *pipeline.Leaving) error {
 	source := &s.source[l.Source]
 	if l.Topic == "" || l.DeadLetter || !s.followed(l.Topic) {
 		headerHops.Copy(l.Record, source)
@@ -31,12 +31,12 @@ func (s *stretch) countHop(l *pipeline.Leaving) error {
 	return nil
 }
 
-// followed reports whether a derivation reads a topic. It asks once for each topic of the stretch, and not for each
+// followed reports whether a derivation reads a topic. It asks once for each topic of the segment, and not for each
 // record.
-func (s *stretch) followed(topic string) bool {
+func (s *segment) followed(topic string) bool {
 	is, known := s.follows[topic]
 	if !known {
-		is = s.Topics.Followed(topic)
+		is = s.task.options.Topics.Followed(topic)
 		s.follows[topic] = is
 	}
 	return is

@@ -150,7 +150,7 @@ func TestOtherLeadersPlan(t *testing.T) {
 		if err := m.AwaitBegun(t.Context(), 7); err != nil {
 			t.Fatal(err)
 		}
-		synctest.Wait() // unlike a real leader, the simulated one does not fence a stretch that is under way
+		synctest.Wait() // unlike a real leader, the simulated one does not fence a segment that is under way
 		c.grow("derived", 2)
 		derived, err := c.Topic("derived")
 		if err != nil {
@@ -191,8 +191,8 @@ func (l ledIn) Fence() (partition.Fence, error) {
 	return partition.Fence{Origin: "leader/source", Epoch: l.epoch}, nil
 }
 
-// TestReplacedLeaderDerivesNothing: a broker hangs in the middle of a stretch. Another one leads the source meanwhile, and
-// derives the stretch by another plan, which sends the record elsewhere. What the first one then writes is refused.
+// TestReplacedLeaderDerivesNothing: a broker hangs in the middle of a segment. Another one leads the source meanwhile, and
+// derives the segment by another plan, which sends the record elsewhere. What the first one then writes is refused.
 func TestReplacedLeaderDerivesNothing(t *testing.T) {
 	c := newCluster(map[string]int{"source": 1, "derived": 1})
 	source := c.at("source", 0)

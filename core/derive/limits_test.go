@@ -34,7 +34,7 @@ func progressOf(t testing.TB, m *Manager, next int64) Progress {
 }
 
 // TestCompressedRecordsAreDerived: records over the limits of their destinations unless they are compressed arrive, in
-// the codec that they came in. Their batch is derived in several stretches, also when the derivation ends in between.
+// the codec that they came in. Their batch is derived in several segments, also when the derivation ends in between.
 func TestCompressedRecordsAreDerived(t *testing.T) {
 	c := newCluster(map[string]int{"source": 1, "derived": 1, "other": 1})
 	m, _ := manage(t, c)

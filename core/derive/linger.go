@@ -4,31 +4,32 @@ import (
 	"context"
 	"time"
 
+	"github.com/wasmill/wasmill/core/derive/internal/step"
 	"github.com/wasmill/wasmill/core/partition"
 )
 
 const (
 	// maxLinger is the longest time for which a head lets records accumulate.
 	maxLinger = 50 * time.Millisecond
-	// A head lingers after lingerAfter stretches in a row, each with lingerRecords, and each within maxLinger of when it could begin.
+	// A head lingers after lingerAfter segments in a row, each with lingerRecords, and each within maxLinger of when it could begin.
 	lingerAfter, lingerRecords = 4, 16
 )
 
-// linger makes the stretches of a head larger while it keeps up with a busy source. Each stretch appends to every partition of
-// the shuffle topic, and each append costs a sync and a stretch of the tail. Backlogs, single batches and slow sources do not wait.
+// linger makes the segments of a head larger while it keeps up with a busy source. Each segment appends to every partition of
+// the shuffle topic, and each append costs a sync and a segment of the tail. Backlogs, single batches and slow sources do not wait.
 type linger struct {
-	busy  int       // stretches in a row
-	until time.Time // when the next stretch may begin
+	busy  int       // segments in a row
+	until time.Time // when the next segment may begin
 }
 
-// note follows a stretch from offset begin to next.
+// note follows a segment from offset begin to next.
 func (l *linger) note(f partition.Fetched, begin, next int64, started time.Time) {
 	if next-begin < lingerRecords || started.Sub(l.until) > maxLinger {
 		l.busy = 0
 	}
 	l.busy, l.until = l.busy+1, started
 	if l.busy > lingerAfter && next >= f.HighWatermark {
-		l.until = started.Add(maxLinger * time.Duration(max(stretchBytes-len(f.Batches), 0)) / stretchBytes)
+		l.until = started.Add(maxLinger * time.Duration(max(step.SegmentBytes-len(f.Batches), 0)) / step.SegmentBytes)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/wasmill/wasmill/core/derive/internal/step"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
@@ -12,23 +13,23 @@ import (
 
 func TestOnlyAHeadThatKeepsUpWithABusySourceLingers(t *testing.T) {
 	for name, c := range map[string]struct {
-		stretches, bytes int
+		segments, bytes  int
 		records, backlog int64
 		pause, want      time.Duration
 	}{
-		"busy":         {stretches: 20, records: 100, want: maxLinger},
-		"half full":    {stretches: 20, records: 100, bytes: stretchBytes / 2, want: maxLinger / 2},
-		"full":         {stretches: 20, records: 100, bytes: 2 * stretchBytes},
-		"backlog":      {stretches: 20, records: 100, backlog: 1},
-		"short burst":  {stretches: lingerAfter, records: 100},
-		"few records":  {stretches: 20, records: lingerRecords - 1},
-		"rare batches": {stretches: 20, records: 100, pause: maxLinger + 1},
+		"busy":         {segments: 20, records: 100, want: maxLinger},
+		"half full":    {segments: 20, records: 100, bytes: step.SegmentBytes / 2, want: maxLinger / 2},
+		"full":         {segments: 20, records: 100, bytes: 2 * step.SegmentBytes},
+		"backlog":      {segments: 20, records: 100, backlog: 1},
+		"short burst":  {segments: lingerAfter, records: 100},
+		"few records":  {segments: 20, records: lingerRecords - 1},
+		"rare batches": {segments: 20, records: 100, pause: maxLinger + 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := partition.Fetched{Batches: make([]byte, c.bytes), Bounds: partition.Bounds{HighWatermark: c.records + c.backlog}}
 			var l linger
 			var started time.Time
-			for range c.stretches {
+			for range c.segments {
 				started = <-time.After(c.pause)
 				l.note(f, 0, c.records, started)
 				l.wait(t.Context())

@@ -56,7 +56,7 @@ func (d *derivation) localOf(number int32) *localState {
 // dropLocals frees the copies of the partitions that have none of these tasks. Their tasks must have ended.
 func (d *derivation) dropLocals(tasks []*task) {
 	for number, local := range d.locals {
-		if !slices.ContainsFunc(tasks, func(t *task) bool { return t.number == number }) {
+		if !slices.ContainsFunc(tasks, func(t *task) bool { return t.Number == number }) {
 			local.drop()
 			delete(d.locals, number)
 		}
@@ -96,17 +96,17 @@ func (m *Manager) ReadState(ctx context.Context, q StateQuery) (*StatePage, erro
 	if t == nil {
 		return nil, notHere
 	}
-	name, err := chooseStage(t.pipeline.StateNames(), q.Stage)
+	name, err := chooseStage(t.Pipeline.StateNames(), q.Stage)
 	if err != nil {
 		return nil, err
 	}
-	saved, _, err := t.source.Position(ctx, t.origin)
+	saved, _, err := t.Source.Position(ctx, t.Origin)
 	if err != nil {
 		return nil, err
 	}
-	t.local.content.RLock()
-	defer t.local.content.RUnlock()
-	local := t.local.Load()
+	t.state.local.content.RLock()
+	defer t.state.local.content.RUnlock()
+	local := t.state.local.Load()
 	if local == nil || local.Position < saved.Next {
 		if why := t.failed.Load(); why != nil {
 			return nil, errcode.New(errcode.NotLeaderOrFollower, "the state of partition %d is not loaded: %s", q.Partition, *why)
@@ -117,7 +117,7 @@ func (m *Manager) ReadState(ctx context.Context, q StateQuery) (*StatePage, erro
 	table := state.NewTable(local.copy, local.Usage)
 	page.fill(table.Stage(name), q)
 	page.Timers = table.Stage(name).NextTimer() != math.MaxInt64
-	if now := t.local.Load(); now == nil || now.copy != local.copy { // it was dropped during the read
+	if now := t.state.local.Load(); now == nil || now.copy != local.copy { // it was dropped during the read
 		return nil, notHere
 	}
 	return page, table.Err()
@@ -147,11 +147,9 @@ func chooseStage(names []string, wanted string) (string, error) {
 }
 
 func (m *Manager) taskOf(id uint64, number int32) *task {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if d := m.running[id]; d != nil {
-		if i := slices.IndexFunc(d.tasks, func(t *task) bool { return t.number == number }); i >= 0 {
-			return d.tasks[i]
+	for _, t := range m.tasksOf(id) {
+		if t.Number == number {
+			return t
 		}
 	}
 	return nil

@@ -22,7 +22,7 @@ func TestLookupsAreStoredWithTheAccount(t *testing.T) {
 	result.Lookups = []pipeline.Lookups{{Stage: 2, Module: "lookup@1", Found: 1, Missed: 2, ExpectsRows: true}}
 	var tally account.Tally
 	tally.AddResult(&result, 0, 3)
-	var written, read book
+	var written, read outcomeCounts
 	d := &metadata.Derivation{Version: 4}
 	written.add(tally, d, loss{})
 	if plan, err := read.restore(written.prefix(image) + "plan"); plan != "plan" || err != nil {

@@ -7,10 +7,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wasmill/wasmill/core/derive/internal/commit"
+	"github.com/wasmill/wasmill/core/derive/internal/eventtime"
+	"github.com/wasmill/wasmill/core/derive/internal/order"
+	"github.com/wasmill/wasmill/core/derive/internal/step"
 	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/transform"
-	"github.com/wasmill/wasmill/wasm/abi"
+	"github.com/wasmill/wasmill/wasm/state"
 )
 
 // Manager runs the derivations whose source partitions this broker leads. Reconcile and Close are its
@@ -18,8 +22,8 @@ import (
 type Manager struct {
 	options Options
 
-	shuffleBytes int64 // maxShuffleBytes, except in tests
-	exports      exportTrackers
+	shuffleBytes int64 // order.MaxShuffleBytes, except in tests
+	graph        *eventtime.Graph
 
 	// mu covers the map and, of each derivation in it, the fields that say so; only Reconcile and Close write
 	// them. It is never held while a pipeline is compiled, a partition is read or a task is waited for, so
@@ -32,18 +36,18 @@ type Manager struct {
 type derivation struct {
 	meta       *metadata.Derivation // guarded by Manager.mu
 	pipeline   *transform.Pipeline
-	partitions int32           // of the source topic when it was reconciled last; guarded by Manager.mu
-	sources    []*versions     // of each of them; guarded by Manager.mu
-	allHere    bool            // the source is known, and no other broker leads a partition of it; guarded by Manager.mu
-	tasks      []*task         // guarded by Manager.mu; by number
-	absent     []SourceAt      // partitions that cannot be followed, as of the last Reconcile; guarded by Manager.mu
-	cancel     func()          // ends the tasks
-	ctx        context.Context // of the tasks
-	wait       sync.WaitGroup  // for the tasks
+	partitions int32              // of the source topic when it was reconciled last; guarded by Manager.mu
+	sources    []*commit.Versions // of each of them; guarded by Manager.mu
+	allHere    bool               // the source is known, and no other broker leads a partition of it; guarded by Manager.mu
+	tasks      []*task            // guarded by Manager.mu; by number
+	absent     []SourceAt         // partitions that cannot be followed, as of the last Reconcile; guarded by Manager.mu
+	cancel     func()             // ends the tasks
+	ctx        context.Context    // of the tasks
+	wait       sync.WaitGroup     // for the tasks
 	tracker    *streamtime.Tracker
 
-	locals map[int32]*localState // by source partition
-	books  map[int32]*book       // likewise
+	locals map[int32]*localState    // by source partition
+	counts map[int32]*outcomeCounts // likewise
 }
 
 // NewManager makes a manager that runs nothing yet.
@@ -51,7 +55,9 @@ func NewManager(o Options) *Manager {
 	if o.Load == nil {
 		o.Load = o.Loader.Load
 	}
-	return &Manager{options: o, shuffleBytes: maxShuffleBytes, running: map[uint64]*derivation{}}
+	m := &Manager{options: o, shuffleBytes: order.MaxShuffleBytes, running: map[uint64]*derivation{}}
+	m.graph = m.newGraph()
+	return m
 }
 
 // Runs reports whether tasks of a derivation may be under way.
@@ -95,36 +101,23 @@ func runAlike(a, b *metadata.Derivation) bool {
 	return a.Version == b.Version && a.Paused == b.Paused && a.Held == b.Held && a.Halted == b.Halted && a.Resumed == b.Resumed
 }
 
-// pipelineSpec is what a version of a derivation is loaded from, the present one or one that is being finished.
-func pipelineSpec(step *metadata.Derivation, version uint64) transform.Spec {
-	d := step.Declared()
-	spec := transform.Spec{
-		Name: d.Name, Version: version, Place: abi.PlaceDerivation, Topic: sourceOf(step, inputOf(step)), Output: d.Output,
-		Stages: d.Stages, Shuffle: d.Shuffle, Tail: step.IsTail(), Inputs: d.Inputs, PassesTime: d.PassesTime, DerivationID: d.ID,
-	}
-	if r := d.RetiredVersion(version); r != nil {
-		spec.Stages, spec.Shuffle = r.Stages, r.Shuffle
-	}
-	return spec
-}
-
 // replace puts a new version, or one that is paused or resumed, in the place of old, which is nil if the derivation did
 // not run. The new one has no tasks yet, but remembers which partitions old has seen. The pipeline is compiled while old
 // still runs; old is stopped even if that fails.
 func (m *Manager) replace(ctx context.Context, old *derivation, spec Spec) *derivation {
-	d := &derivation{meta: spec.Derivation, partitions: -1, locals: map[int32]*localState{}, books: map[int32]*book{}}
+	d := &derivation{meta: spec.Derivation, partitions: -1, locals: map[int32]*localState{}, counts: map[int32]*outcomeCounts{}}
 	if old != nil && old.meta.Version == spec.Version && old.pipeline.Err() == nil && old.pipeline.Acquire() {
 		d.pipeline = old.pipeline
 	} else {
-		d.pipeline = m.options.Load(ctx, pipelineSpec(spec.Derivation, spec.Version))
+		d.pipeline = m.options.Load(ctx, step.PipelineSpec(spec.Derivation, spec.Version))
 	}
 	d.ctx, d.cancel = context.WithCancel(ctx)
-	d.tracker = m.newTracker(spec.Derivation)
+	d.tracker = m.graph.NewTracker(spec.Derivation)
 	if old != nil {
-		d.partitions, d.sources, d.allHere, d.locals, d.books = old.partitions, old.sources, old.allHere, old.locals, old.books
+		d.partitions, d.sources, d.allHere, d.locals, d.counts = old.partitions, old.sources, old.allHere, old.locals, old.counts
 		old.stop()
 		for _, t := range old.tasks {
-			t.book.reached = t.next.Load()
+			t.counts.reached = t.commit.Next()
 		}
 	}
 	d.sources = m.extendVersions(d.sources, spec) // Settled must consider every partition, even if no task starts
@@ -137,7 +130,7 @@ func (m *Manager) follow(d *derivation, spec Spec) {
 	tasks, sources := d.remaining(spec.Sources), m.extendVersions(d.sources, spec)
 	var absent []SourceAt
 	for _, at := range spec.Sources {
-		if slices.ContainsFunc(tasks, func(t *task) bool { return t.number == at.Number }) {
+		if slices.ContainsFunc(tasks, func(t *task) bool { return t.Number == at.Number }) {
 			continue
 		}
 		if at.Err != nil {
@@ -154,7 +147,7 @@ func (m *Manager) follow(d *derivation, spec Spec) {
 		})
 	}
 	d.dropLocals(tasks)
-	slices.SortFunc(tasks, func(a, b *task) int { return int(a.number - b.number) })
+	slices.SortFunc(tasks, func(a, b *task) int { return int(a.Number - b.Number) })
 	m.mu.Lock()
 	d.meta, d.tasks, d.absent = spec.Derivation, tasks, absent
 	d.partitions = max(d.partitions, spec.Partitions) // it only grows
@@ -169,7 +162,7 @@ func (m *Manager) follow(d *derivation, spec Spec) {
 // broker, and may have come back since, as another one.
 func (d *derivation) remaining(sources []SourceAt) []*task {
 	return slices.DeleteFunc(slices.Clone(d.tasks), func(t *task) bool {
-		if slices.ContainsFunc(sources, func(at SourceAt) bool { return at.Number == t.number && at.Source == t.source }) {
+		if slices.ContainsFunc(sources, func(at SourceAt) bool { return at.Number == t.Number && at.Source == t.Source }) {
 			return false
 		}
 		t.cancel()
@@ -188,26 +181,50 @@ func (d *derivation) added(number int32) bool {
 	return d.partitions >= 0 && number >= d.partitions
 }
 
-func (m *Manager) newTask(d *derivation, at SourceAt, saved *versions) *task {
+func (m *Manager) newTask(d *derivation, at SourceAt, versions *commit.Versions) *task {
+	o := &m.options
+	p := step.Partition{
+		Meta: d.meta, Number: at.Number, Source: at.Source, Origin: step.Origin(d.meta.ID, at.Number), Pipeline: d.pipeline, Loader: o.Loader,
+	}
+	if o.Guard != nil {
+		p.Guard = o.Guard(d.meta)
+	}
 	t := &task{
-		Options: &m.options, meta: d.meta, pipeline: d.pipeline, number: at.Number, source: at.Source,
-		origin: originOf(d.meta.ID, at.Number), versions: saved, begun: make(chan struct{}), ended: make(chan struct{}),
-		logger: m.options.Logger.With("derivation", d.meta.Name, "partition", at.Number), local: d.localOf(at.Number),
-		book: d.bookOf(at.Number), calls: make(chan func(context.Context)),
+		Partition: p, options: o, logger: o.Logger.With("derivation", d.meta.Name, "partition", at.Number),
+		input: topicInput{}, counts: d.countsOf(at.Number), answers: &answerLog{Partition: p, logs: o.AnswerLogs},
+		status: status{begun: make(chan struct{}), ended: make(chan struct{}), calls: make(chan func(context.Context))},
 	}
-	t.answerLog = answerLog{logs: m.options.AnswerLogs, meta: d.meta, number: at.Number, source: at.Source}
-	t.ticker = ticker{graph: graph{Manager: m}, tracker: d.tracker, advanced: time.Now()}
-	t.shuffle.task, t.strays.task = t, t
-	t.backpressure = newBackpressure(t.Loader.Image(), t.meta, t.pipeline.Partitioning(), m.shuffleBytes)
-	if m.options.Guard != nil {
-		t.guard = m.options.Guard(d.meta)
+	t.commit = commit.NewWriter(p, commit.Options{
+		Topics: o.Topics, Versions: versions, PlanOf: withoutAccount, OnSettled: o.OnSettled, Route: o.Route, Write: o.Write,
+	})
+	if d.meta.IsTail() {
+		t.input = &shuffleInput{Partition: p, options: o, commit: t.commit}
 	}
+	t.time = eventtime.NewState(t.commit, eventtime.Options{
+		Graph: m.graph, Tracker: d.tracker, Table: func() *state.Table { return t.state.table }, BeforeTick: t.input.beforeTick,
+	})
+	t.state = &checkpointer{
+		Partition: p, options: o.State, logger: t.logger, commit: t.commit, time: t.time, counts: t.counts, local: d.localOf(at.Number),
+	}
+	t.groups = &groupCheck{Partition: p, options: o, logger: t.logger, commit: t.commit, time: t.time, save: t.saveAndTrim}
+	t.gate = order.NewGate(p, order.Options{
+		Position: t.commit.Next, Time: t.time, Groups: t.groups, Budget: o.Budget, ShuffleBytes: m.shuffleBytes,
+	})
 	if !d.added(at.Number) {
 		t.start, _ = metadata.ParseStart(d.meta.StartFrom) // the metadata has no other
 	}
-	t.backlog.init(t)
-	t.settle(t.book.reached)
+	t.chooseBegin(t.counts.reached)
 	return t
+}
+
+// tasksOf returns the tasks of a step on this broker. Safe for concurrent use, because the slice is replaced, never changed.
+func (m *Manager) tasksOf(id uint64) []*task {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if d := m.running[id]; d != nil {
+		return d.tasks
+	}
+	return nil
 }
 
 // set puts a derivation into the map, or takes it out with nil.
@@ -256,7 +273,7 @@ func (m *Manager) AwaitBegun(ctx context.Context, id uint64) error {
 func (t *task) awaitBegun(ctx context.Context) error {
 	look := time.NewTicker(lookEvery)
 	defer look.Stop()
-	for t.source.Leads() {
+	for t.Source.Leads() {
 		select {
 		case <-t.begun:
 			return nil
@@ -266,7 +283,7 @@ func (t *task) awaitBegun(ctx context.Context) error {
 			if text := t.failed.Load(); text != nil {
 				err = fmt.Errorf("%w: %s", err, *text)
 			}
-			return fmt.Errorf("source partition %d: %w", t.number, err)
+			return fmt.Errorf("source partition %d: %w", t.Number, err)
 		}
 	}
 	return nil

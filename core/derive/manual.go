@@ -70,15 +70,15 @@ type timeBudget struct{ left, leastStep int64 }
 
 // step appends at most two ticks to each source partition of one derivation.
 func (a *timeAdvance) step(ctx context.Context, tasks []*task) error {
-	meta, timeout := tasks[0].meta, streamtime.Forever
+	meta, timeout := tasks[0].Meta, streamtime.Forever
 	if a.idle && meta.IdleTimeoutMS != metadata.IdleTimeoutOff {
 		timeout = time.Nanosecond
 	}
-	tracker := streamtime.NewTracker(graph{Manager: a.manager}, meta.ID, timeout) // a new one has no old reports
-	idle, times := a.idle && a.manager.options.followsClock(meta, streamtime.NoClock), map[*task]int64{}
+	tracker := streamtime.NewTracker(a.manager.graph, meta.ID, timeout) // a new one has no old reports
+	idle, times := a.idle && a.manager.graph.FollowsClock(meta, streamtime.NoClock), map[*task]int64{}
 	err := a.each(ctx, tasks, func(ctx context.Context, t *task, stages []*state.Stage) error {
-		tick, err := a.tick(ctx, t, tracker, 0)
-		idle, times[t] = idle && t.ticker.idle, stages[0].Target(tick.Tick)
+		tick, sourceIdle, err := a.tick(ctx, t, tracker, 0)
+		idle, times[t] = idle && sourceIdle, stages[0].Target(tick.Tick)
 		return err
 	})
 	if err != nil || !idle || len(times) == 0 {
@@ -101,7 +101,7 @@ func (a *timeAdvance) step(ctx context.Context, tasks []*task) error {
 			return nil
 		}
 		before := stages[0].Time()
-		tick, err := a.tick(ctx, t, tracker, min(budget.left, max(untilTimer, budget.leastStep)))
+		tick, _, err := a.tick(ctx, t, tracker, min(budget.left, max(untilTimer, budget.leastStep)))
 		spent := tick.Elapsed
 		if spent == 0 { // an upstream timer has limited the tick
 			spent = saturatingGap(before, stages[0].Target(tick.Tick))
@@ -112,15 +112,14 @@ func (a *timeAdvance) step(ctx context.Context, tasks []*task) error {
 }
 
 // tick makes the task's next tick as if elapsedMS had passed after the idle timeout, and appends it if it has an effect.
-func (a *timeAdvance) tick(ctx context.Context, t *task, tracker *streamtime.Tracker, elapsedMS int64) (streamtime.Tick, error) {
-	t.ticker.tracker, t.ticker.manualMS = tracker, elapsedMS
-	tick := t.nextTick(ctx)
+func (a *timeAdvance) tick(ctx context.Context, t *task, tracker *streamtime.Tracker, elapsedMS int64) (_ streamtime.Tick, idle bool, _ error) {
+	tick, idle := t.time.ManualTick(ctx, tracker, elapsedMS)
 	t.publish()
-	if !slices.ContainsFunc(t.stages(), func(s *state.Stage) bool { return s.Target(tick.Tick) > s.Time() }) {
-		return tick, nil
+	if !t.time.Advances(tick) {
+		return tick, idle, nil
 	}
 	a.moved = true
-	return tick, t.appendTick(ctx, tick, time.Now())
+	return tick, idle, t.time.Append(ctx, tick, time.Now())
 }
 
 // saturatingGap returns to - from, limited to a range in which a duration can be added.
@@ -139,13 +138,13 @@ func (a *timeAdvance) each(ctx context.Context, tasks []*task, f func(context.Co
 			return err
 		}
 		err := a.whenWaiting(ctx, t, func(ctx context.Context) error {
-			if stages := t.stages(); len(stages) > 0 {
+			if stages := t.time.Stages(); len(stages) > 0 {
 				return f(ctx, t, stages)
 			}
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("derivation %s, partition %d: %w", t.meta.Name, t.number, err)
+			return fmt.Errorf("derivation %s, partition %d: %w", t.Meta.Name, t.Number, err)
 		}
 	}
 	return a.manager.awaitCaughtUp(ctx)
@@ -187,7 +186,7 @@ func (m *Manager) awaitCaughtUp(ctx context.Context) error {
 			previous = total
 			continue
 		case time.Now().After(deadline):
-			return errcode.New(errcode.RequestTimedOut, "derivation %s does not catch up in partition %d", behind.meta.Name, behind.number)
+			return errcode.New(errcode.RequestTimedOut, "derivation %s does not catch up in partition %d", behind.Meta.Name, behind.Number)
 		}
 		select {
 		case <-poll.C:

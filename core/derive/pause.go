@@ -44,17 +44,18 @@ func (e *pausedError) Error() string {
 }
 
 // pauseBefore returns the source offset of the first record at which a stage with on_error=pause stops, or else behind.
-func (s *stretch) pauseBefore(faults []pipeline.Fault, offsetOf func(source int) int64, behind int64) int64 {
+func (s *segment) pauseBefore(faults []pipeline.Fault, behind int64) int64 {
 	for i := range faults {
 		f := &faults[i]
-		if at := offsetOf(f.Source); f.Paused && at >= s.begin && at < behind {
+		if at := s.offsetOf(f.Source); f.Paused && at >= s.Begin && at < behind {
 			behind = at
+			from := s.task.input.recordOrigin(s, f.Source)
 			s.paused = &pausedError{
-				offset: at, origin: s.positionOf(f.Source, at), stage: account.StageName(f), rejects: f.Outcome == pipeline.OutcomeRejected,
+				offset: at, origin: from.Position, stage: account.StageName(f), rejects: f.Outcome == pipeline.OutcomeRejected,
 				timer: f.Timer, limit: f.Limit, message: account.ClipTo(f.Message, maxPauseMessageBytes),
 			}
-			if e, ok := (tail{s}).envelope(f.Source); ok && e.Head != s.pipeline.Partitioning().Head {
-				s.paused.version = e.Head
+			if from.head != s.task.Pipeline.Partitioning().Head {
+				s.paused.version = from.head
 			}
 		}
 	}
@@ -66,11 +67,11 @@ func (s *stretch) pauseBefore(faults []pipeline.Fault, offsetOf func(source int)
 // are neither written nor lost. A new version or a resume ends the pause.
 func (t *task) pauseFor(ctx context.Context, err error) bool {
 	paused, _ := errors.AsType[*pausedError](err)
-	place := account.Position{Partition: t.number}
+	place := account.Position{Partition: t.Number}
 	if paused != nil {
 		place = paused.origin
-	} else if len(t.meta.Inputs) > 0 && !t.meta.IsTail() {
-		place.Topic = t.meta.Topic
+	} else if len(t.Meta.Inputs) > 0 && !t.Meta.IsTail() {
+		place.Topic = t.Meta.Topic
 	}
 	text := fmt.Sprintf("paused: %s: %v", place.PartitionName(), err)
 	if paused != nil && paused.version != 0 {
@@ -92,13 +93,13 @@ func (t *task) pauseFor(ctx context.Context, err error) bool {
 		return false
 	}
 	t.failed.Store(&text)
-	t.logger.Error("derivation paused", "error", err, "next_offset", t.next.Load())
+	t.logger.Error("derivation paused", "error", err, "next_offset", t.commit.Next())
 	// After a crash, a paused derivation must show the position and the account at which it stopped.
 	if err := t.end(ctx); err != nil && ctx.Err() == nil {
 		t.logger.Warn("cannot save the position of a derivation before its pause", "error", err)
 	}
-	halt := metadata.HaltDerivation{Name: t.meta.Name, Version: t.meta.Version, Resumed: t.meta.Resumed, Reason: text}
-	if err := t.Halt(ctx, halt); err != nil && ctx.Err() == nil {
+	halt := metadata.HaltDerivation{Name: t.Meta.Name, Version: t.Meta.Version, Resumed: t.Meta.Resumed, Reason: text}
+	if err := t.options.Halt(ctx, halt); err != nil && ctx.Err() == nil {
 		t.logger.Warn("cannot save the pause of a derivation; it applies to this partition until the broker restarts", "error", err)
 	}
 	<-ctx.Done()

@@ -160,7 +160,7 @@ func (c *changing) check() {
 }
 
 // TestExactlyOnceThroughChanges: topics grow, and are deleted and made again, and the derivation is replaced, at random
-// moments, and it is killed between the writes of a stretch; every record of the source is derived once, by one version
+// moments, and it is killed between the writes of a segment; every record of the source is derived once, by one version
 // or another.
 func TestExactlyOnceThroughChanges(t *testing.T) {
 	anyManager, _ := manage(t, newCluster(nil))
@@ -240,7 +240,7 @@ func TestOtherVersionTakesOver(t *testing.T) {
 	m.Reconcile(t.Context(), []Spec{spec})
 	failed(t, m)
 	if settled := m.Settled(nil); len(settled) > 0 {
-		t.Errorf("while a stretch is written in part, settled is %v", settled)
+		t.Errorf("while a segment is written in part, settled is %v", settled)
 	}
 	broken.set(func() { broken.fail = nil })
 	for number := range 2 {
@@ -276,7 +276,7 @@ func TestVersionThatIsGone(t *testing.T) {
 }
 
 // TestTopicMadeMeanwhile: a record whose topic did not exist when it was first sent on its way goes where it went,
-// although the topic exists when the rest of its stretch is written.
+// although the topic exists when the rest of its segment is written.
 func TestTopicMadeMeanwhile(t *testing.T) {
 	c := newCluster(map[string]int{"source": 1, "derived": 1, "dead": 1})
 	m, _ := manage(t, c)

@@ -11,9 +11,9 @@ import (
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
-// TestPauseInAnInterruptedStretchHasAWayOut: the topic "gone" is deleted while a stretch is written in part, and the
+// TestPauseInAnInterruptedSegmentHasAWayOut: the topic "gone" is deleted while a segment is written in part, and the
 // derivation pauses at its record.
-func TestPauseInAnInterruptedStretchHasAWayOut(t *testing.T) {
+func TestPauseInAnInterruptedSegmentHasAWayOut(t *testing.T) {
 	pausing := onError(router, abi.OnErrorPause)
 	for name, test := range map[string]struct {
 		next []metadata.Stage // nil to create the topic again and resume

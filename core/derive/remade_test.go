@@ -32,7 +32,7 @@ func TestDeletedTopicIsLeftOut(t *testing.T) {
 	wantValues(t, "made again", c.at(routed, 0).await(t, 1), "x2")
 }
 
-// TestTopicRemadeInTheMiddle: a topic that is routed to is deleted, and made again, while a stretch is written in part.
+// TestTopicRemadeInTheMiddle: a topic that is routed to is deleted, and made again, while a segment is written in part.
 // The record for it goes to the dead-letter topic, although that got nothing before.
 func TestTopicRemadeInTheMiddle(t *testing.T) {
 	for _, again := range []bool{false, true} {
@@ -132,7 +132,7 @@ func TestSkippedRecordIsNotOmitted(t *testing.T) {
 }
 
 // TestTopicDeletedBeforeItsAppend: a route's topic is deleted after the stage has run. Its records become dead letters
-// and nothing else, although the stretch has another dead letter.
+// and nothing else, although the segment has another dead letter.
 func TestTopicDeletedBeforeItsAppend(t *testing.T) {
 	c := newCluster(map[string]int{"source": 1, "derived": 1, routed: 3, "dead": 1})
 	m, _ := manage(t, c)
@@ -151,7 +151,7 @@ func TestTopicDeletedBeforeItsAppend(t *testing.T) {
 }
 
 // TestRouteFailsBeforeItsTopicIsDeleted: on_error applies to the records of a route that failed before its topic was
-// deleted, although the stretch has other records for the output and the dead-letter topic.
+// deleted, although the segment has other records for the output and the dead-letter topic.
 func TestRouteFailsBeforeItsTopicIsDeleted(t *testing.T) {
 	faults := map[string]func(*cluster, *fakePartition){
 		"append":   func(_ *cluster, p *fakePartition) { p.set(func() { p.noRoom = errors.New("full") }) },
@@ -189,7 +189,7 @@ func TestStoredRecordsDoNotFailLater(t *testing.T) {
 	c := newCluster(map[string]int{"source": 1, "derived": 1, routed: 1, "dead": 1})
 	m, _ := manage(t, c)
 	source, output, target := c.at("source", 0), c.at("derived", 0), c.at(routed, 0)
-	output.onAppend = sync.OnceFunc(func() { // the second stretch follows the first without a saved position
+	output.onAppend = sync.OnceFunc(func() { // the second segment follows the first without a saved position
 		target.set(func() { target.noRoom = errors.New("full") })
 		source.produce(t, recordtest.Values("x2")...)
 	})

@@ -8,16 +8,15 @@ import (
 	flowgraph "github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
 )
 
 // noteRoutes adds the topics that a module has routed to, and that its definition does not name, to the graph of the flow.
 // It precedes the first write to them, so that joins, windows and sinks downstream know the edge from then on.
-func (g graph) noteRoutes(ctx context.Context, t *task, outputs []transform.Output) error {
-	image, id := g.options.Loader.Image(), t.meta.ID
+func (t *task) noteRoutes(ctx context.Context, outputs []transform.Output) error {
+	image, id := t.Image(), t.Meta.ID
 	d := image.DerivationByID(id)
-	if d == nil || len(t.targets) < 2 || g.options.Flow == nil {
+	if d == nil || !t.commit.HasRoutes() || t.options.Flow == nil {
 		return nil
 	}
 	edges, note := flows.Of(image).From(flowgraph.Derivation.Named(d.Name)), metadata.NoteRoutes{ID: id}
@@ -37,20 +36,20 @@ func (g graph) noteRoutes(ctx context.Context, t *task, outputs []transform.Outp
 	}
 	var err error
 	switch {
-	case t.finishing(): // the first attempt was checked
-	case d.Version != t.meta.Version: // the graph has the routes of the task's successor
+	case t.commit.Repeating(): // the first attempt was checked
+	case d.Version != t.Meta.Version: // the graph has the routes of the task's successor
 		<-ctx.Done()
 		return ctx.Err()
 	default:
-		note.Halt, err = g.checkForeseen(ctx, t, d, added)
+		note.Halt, err = t.checkForeseen(ctx, d, added)
 	}
 	if err == nil {
-		err = g.options.Flow.NoteRoutes(ctx, note)
+		err = t.options.Flow.NoteRoutes(ctx, note)
 	}
 	if err != nil {
 		return fmt.Errorf("add a route to the graph of the flow: %w", err)
 	}
-	return awaitPause(ctx, g.options.Loader.Image().DerivationByID(id))
+	return awaitPause(ctx, t.Image().DerivationByID(id))
 }
 
 // awaitPause keeps every task from writing to a route that may have paused the derivation, which is nil if it was deleted.
@@ -63,12 +62,12 @@ func awaitPause(ctx context.Context, d *metadata.Derivation) error {
 }
 
 // checkForeseen returns the reason for a pause if the readers of a table have not waited for a new route.
-func (g graph) checkForeseen(ctx context.Context, t *task, d *metadata.Derivation, topics []transform.Topic) (reason string, _ error) {
-	if g.options.Flow.Unforeseen == nil {
+func (t *task) checkForeseen(ctx context.Context, d *metadata.Derivation, topics []transform.Topic) (reason string, _ error) {
+	if t.options.Flow.Unforeseen == nil {
 		return "", nil
 	}
 	for _, topic := range topics {
-		table, err := g.options.Flow.Unforeseen(ctx, d.Name, topic.Name)
+		table, err := t.options.Flow.Unforeseen(ctx, d.Name, topic.Name)
 		if err != nil {
 			return "", err
 		}
@@ -76,7 +75,7 @@ func (g graph) checkForeseen(ctx context.Context, t *task, d *metadata.Derivatio
 			continue
 		}
 		if !d.RoutesNoted { // it may have used the route before routes were noted
-			if used, err := g.hasWritten(ctx, t, topic); err != nil {
+			if used, err := t.commit.HasWritten(ctx, topic); err != nil {
 				return "", err
 			} else if used {
 				continue
@@ -86,20 +85,4 @@ func (g graph) checkForeseen(ctx context.Context, t *task, d *metadata.Derivatio
 			"waited for these rows; they wait from now on: resume the derivation, and replay the joins that needed the rows", topic.Name, table), nil
 	}
 	return "", nil
-}
-
-// hasWritten reports whether any task of t's derivation has written to a topic.
-func (g graph) hasWritten(ctx context.Context, t *task, topic transform.Topic) (bool, error) {
-	source := g.options.Loader.Image().Topic(t.meta.Topic)
-	for from := int32(0); source != nil && from < source.Partitions; from++ {
-		look := func(ctx context.Context, d Destination) (partition.Position, bool, error) {
-			return d.Position(ctx, originOf(t.meta.ID, from))
-		}
-		for number := range topic.Partitions {
-			if at, err := t.positionIn(ctx, topic, number, look); err != nil || at.Origin != "" {
-				return err == nil, err
-			}
-		}
-	}
-	return false, nil
 }

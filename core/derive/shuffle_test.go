@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/derive/internal/step"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -230,7 +231,8 @@ func testWindowsAfterShuffle(t *testing.T, b *builtins) {
 	f.derive("firsts", "totals", off, perMinute)
 	f.awaitCaughtUp("firsts") // the head
 	image := f.image.Load()
-	if got := (graph{Manager: f.manager}).feeders(image, image.Derivation("totals")); !slices.Equal(got, []uint64{image.Derivation("firsts").Shuffle.ID}) {
+	totals, _ := f.manager.graph.Upstream(image.Derivation("totals").ID)
+	if got := totals.Feeders; !slices.Equal(got, []uint64{image.Derivation("firsts").Shuffle.ID}) {
 		t.Errorf("the windows wait for %v, not for the tail", got)
 	}
 	f.mu.Lock()
@@ -239,7 +241,7 @@ func testWindowsAfterShuffle(t *testing.T, b *builtins) {
 	f.expectWindows("totals", "@0=2", "@60000=2")
 }
 
-var largeOrder = fmt.Appendf(nil, `{"shop":"a","note":%q}`, strings.Repeat("x", stretchBytes/2))
+var largeOrder = fmt.Appendf(nil, `{"shop":"a","note":%q}`, strings.Repeat("x", step.SegmentBytes/2))
 
 // The windows of a partition that runs ahead would all stay open.
 func testLeadingPartitionWaits(t *testing.T, b *builtins) {
@@ -266,7 +268,7 @@ func testLeadingPartitionWaits(t *testing.T, b *builtins) {
 
 func testHeadWaitsForTail(t *testing.T, b *builtins) {
 	f := b.newFlow(t, map[string]int{"orders": 2, "totals": 1})
-	f.manager.shuffleBytes = stretchBytes
+	f.manager.shuffleBytes = step.SegmentBytes
 	f.expectHeadToWait(`{"by":"value.shop"}`, 12)
 }
 

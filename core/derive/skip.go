@@ -40,30 +40,24 @@ func PauseOf(d *metadata.Derivation) (Pause, bool) {
 	return Pause{Topic: match[2], Partition: int32(partition), Offset: offset, InStage: inStage}, err == nil
 }
 
-// skips applies the metadata.Skip values of a derivation to the batch at hand. They name records of the declared source, so one
-// skip covers the head, the tail, and all parts of a split record.
-type skips struct {
-	*stretch
-	base int64 // offset of the batch
-}
-
-// waive implements pipeline.Input.Waive.
-func (s skips) waive(source int) (deadLetterTopic string, waived bool) {
-	if s.meta.IsTail() && len(s.envelopes) == 0 { // a tick
+// waive implements pipeline.Input.Waive with the derivation's metadata.Skip values. They name records of the declared source, so
+// one skip covers the head, the tail, and all parts of a split record.
+func (s *segment) waive(source int) (deadLetterTopic string, waived bool) {
+	p, skips := s.task.input.recordOrigin(s, source), s.task.Meta.Skips
+	if p.shuffleTick {
 		return "", false
 	}
-	p := s.positionOf(source, s.base+int64(s.source[source].OffsetDelta))
-	at := slices.IndexFunc(s.meta.Skips, func(k metadata.Skip) bool {
-		return k.Names(p.Topic, p.Partition, p.Offset) && s.through.Version() <= k.Version
+	at := slices.IndexFunc(skips, func(k metadata.Skip) bool {
+		return k.Names(p.Topic, p.Partition, p.Offset) && s.pipeline.Version() <= k.Version
 	})
 	if at < 0 {
 		return "", false
 	}
-	return s.meta.Skips[at].DeadLetterTopic, true
+	return skips[at].DeadLetterTopic, true
 }
 
 // waiveRefused discards the skipped records that the repartitioning has refused after the stages.
-func (s skips) waiveRefused(result *pipeline.Result) {
+func (s *segment) waiveRefused(result *pipeline.Result) {
 	for i := range result.Faults {
 		if f := &result.Faults[i]; f.Paused && !f.Timer {
 			if topic, waived := s.waive(f.Source); waived && topic == "" {
@@ -79,15 +73,15 @@ type loss struct {
 	last *account.Position // in the derivation's source; nil for a timer's output, and for missed records
 }
 
-// noteLoss finds the losses among the records [first, end) of a run. offsetOf returns a record's offset in the step's source.
-func (s *stretch) noteLoss(result *pipeline.Result, first, end int, offsetOf func(source int) int64) {
+// noteLoss finds the losses among the records [first, end) of a run.
+func (s *segment) noteLoss(result *pipeline.Result, first, end int) {
 	for _, f := range slices.Backward(result.Faults) {
 		if !f.Discarded || f.Waived || f.Source < first || f.Source >= end {
 			continue
 		}
 		s.loss = loss{any: true}
 		if !f.Timer {
-			s.loss.last = new(s.positionOf(f.Source, offsetOf(f.Source)))
+			s.loss.last = new(s.task.input.recordOrigin(s, f.Source).Position)
 		}
 		return
 	}

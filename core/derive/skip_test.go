@@ -81,7 +81,7 @@ func TestSkipAffectsOneRecordOnce(t *testing.T) {
 	s.resume(metadata.Skip{Offset: 2, Version: 1, DeadLetterTopic: "missing"})
 	s.wantPause(2, "the dead-letter topic")
 
-	// The dead letter is written and the rest of its stretch is not, so the next broker repeats the record.
+	// The dead letter is written and the rest of its segment is not, so the next broker repeats the record.
 	derived := s.at("derived", 0)
 	derived.set(func() { derived.noRoom = errors.New("full") })
 	s.resume(metadata.Skip{Offset: 2, Version: 1, DeadLetterTopic: "dead"})
@@ -101,7 +101,7 @@ func TestSkipAffectsOneRecordOnce(t *testing.T) {
 }
 
 // The topic "dead" has a later record of an interrupted write, and would omit the dead letter.
-func TestSkipInAnInterruptedStretchLosesNoDeadLetter(t *testing.T) {
+func TestSkipInAnInterruptedSegmentLosesNoDeadLetter(t *testing.T) {
 	s := newSkipping(t, router, "xgone", "xdead", "k2")
 	gone := s.at("gone", 0)
 	gone.set(func() { gone.fail = errors.New("broken") })

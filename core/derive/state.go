@@ -4,39 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"time"
 
+	"github.com/wasmill/wasmill/core/derive/internal/commit"
+	"github.com/wasmill/wasmill/core/derive/internal/eventtime"
+	"github.com/wasmill/wasmill/core/derive/internal/step"
 	"github.com/wasmill/wasmill/core/internal/transforms/statestore"
-	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 	"github.com/wasmill/wasmill/wasm/state"
 )
 
-// State is exact because a replay from a checkpoint repeats the same changes and outputs, and each output skips what it
-// has. A save makes three things durable, in this order:
-//
-//	the outputs  →  the changes with their position, in one changelog entry  →  the position in the source
-//
-// A task therefore resumes at the position of the last checkpoint, under the plan that is saved in the source.
-
 // Each checkpoint looks for expired values among sweepFactor stored entries per change, and sweepLeast more.
 const sweepFactor, sweepLeast = 2, 100
-
-// idleAfter is how long a source must be without records before the position is saved early.
-const idleAfter = 50 * time.Millisecond
-
-// saveInterval grows with the number of changed keys, because most keys of windows and joins change again or disappear
-// within seconds. table may be nil.
-func saveInterval(table *state.Table) time.Duration {
-	const changesPerStep, mostSteps = 2000, 5
-	if table == nil {
-		return saveEvery
-	}
-	return saveEvery * time.Duration(min(1+table.Changed()/changesPerStep, mostSteps))
-}
 
 // Changelogs finds the partitions that store the state of derivations.
 type Changelogs interface {
@@ -65,85 +48,98 @@ func (e *quotaError) Error() string {
 
 var errStateLost = errors.New("the state is lost: the changelog has no checkpoint; rebuild it with 'wasmill derive replay'")
 
-func (t *task) stateful() bool { return len(t.pipeline.StateNames()) > 0 }
+// checkpointer keeps the state of a task's stages, and writes its checkpoints to the changelog. State is exact because a replay
+// from a checkpoint repeats the same changes and outputs, and each output skips what it has; see task.save.
+type checkpointer struct {
+	step.Partition
+	options *StateOptions
+	logger  *slog.Logger
+	commit  *commit.Writer
+	time    *eventtime.State // a checkpoint includes it, and the counts
+	counts  *outcomeCounts
+	local   *localState
 
-// keepsState stays true when a new version has no stateful stage, so that the checkpoint keeps up with the position.
-func (t *task) keepsState() bool {
-	if (handover{t}).follows(t.meta.Version) {
-		return handover{t}.inherits()
-	}
-	orders := t.meta.IsTail() && t.pipeline.Partitioning().Orders
-	return t.State != nil && (t.stateful() || orders || t.State.Changelogs.Exists(t.meta.StateID()))
+	table      *state.Table // as of the task's position; nil if the derivation keeps no state
+	leastBytes int64        // the smallest size of the state since mayAdvance last returned true
 }
 
-func (t *task) createChangelog(ctx context.Context) error {
-	if !t.keepsState() || !t.source.Leads() {
+// keepsState stays true when a new version has no stateful stage, so that the checkpoint keeps up with the position.
+func (c *checkpointer) keepsState() bool {
+	if c.leavesToTail(c.Meta.Version) {
+		return inheritsState(&c.Partition)
+	}
+	orders := c.Meta.IsTail() && c.Pipeline.Partitioning().Orders
+	return c.options != nil && (c.Stateful() || orders || c.options.Changelogs.Exists(c.Meta.StateID()))
+}
+
+func (c *checkpointer) createChangelog(ctx context.Context) error {
+	if !c.keepsState() || !c.Source.Leads() {
 		return nil
 	}
-	if err := t.State.Changelogs.Create(ctx, t.meta, t.number); err != nil {
+	if err := c.options.Changelogs.Create(ctx, c.Meta, c.Number); err != nil {
 		return fmt.Errorf("create the changelog of the state: %w", err)
 	}
 	return nil
 }
 
-// openState fences earlier leaders at the changelog and loads the last checkpoint. It returns the checkpoint's position,
+// open fences earlier leaders at the changelog and loads the last checkpoint. It returns the checkpoint's position,
 // or -1 if there is none.
-func (t *task) openState(ctx context.Context) (position int64, err error) {
-	if t.table = nil; !t.keepsState() {
+func (c *checkpointer) open(ctx context.Context) (position int64, err error) {
+	if c.table = nil; !c.keepsState() {
 		return -1, nil
 	}
-	t.resumed = false // nothing can be saved without the state
-	log, fetch, err := t.State.Changelogs.Open(t.meta.StateID(), t.number)
+	c.commit.SetResumed(false) // nothing can be saved without the state
+	log, fetch, err := c.options.Changelogs.Open(c.Meta.StateID(), c.Number)
 	if err != nil {
 		return 0, fmt.Errorf("open the changelog of the state: %w", err)
 	}
-	last, found, err := t.claim(ctx, log)
+	last, found, err := log.Claim(ctx, c.commit.Fence(), c.Origin)
 	if err == nil && found {
 		err = log.Sync(ctx) // its writer may have ended before that
 	}
-	lane := ""
+	eventTime := ""
 	if err == nil && found {
-		lane, err = t.book.restore(last.Plan)
+		eventTime, err = c.counts.restore(last.Plan)
 	}
-	if err == nil && lane != "" {
-		t.lane.Lane, err = streamtime.DecodeLane(lane)
+	if err == nil && eventTime != "" {
+		err = c.time.Restore(eventTime)
 	}
 	given, from := false, last
 	if err == nil && found {
-		given, err = handover{t}.given(ctx, log)
+		given, err = c.hasHandedOver(ctx, log)
 	} else if err == nil {
 		last.Next = -1
-		from, err = handover{t}.await(ctx, log)
+		from, err = c.awaitHandover(ctx, log)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("find the last checkpoint of the state: %w", err)
 	}
 	if given {
-		t.local.drop()
+		c.local.drop()
 		return last.Next, nil
 	}
-	local := t.local.Load()
+	local := c.local.Load()
 	if local == nil || local.Position != last.Next {
-		t.local.drop()
-		if local, err = t.loadState(ctx, log, fetch, from); err != nil {
+		c.local.drop()
+		if local, err = c.load(ctx, log, fetch, from); err != nil {
 			return 0, fmt.Errorf("load the state: %w", err)
 		}
 		local.Position = last.Next
-		t.local.Store(local)
+		c.local.Store(local)
 	}
-	t.table = state.NewTable(local.copy, local.Usage)
+	c.table = state.NewTable(local.copy, local.Usage)
 	return last.Next, nil
 }
 
-func (t *task) loadState(
+func (c *checkpointer) load(
 	ctx context.Context, log Destination, fetch statestore.Fetch, from partition.Position,
 ) (*checkpoint, error) {
 	began, position := time.Now(), from.Next
-	c, err := t.State.Store.NewCopy()
+	loaded, err := c.options.Store.NewCopy()
 	if err != nil {
 		return nil, err
 	}
-	marker, err := c.Load(ctx, fetch, position)
+	marker, err := loaded.Load(ctx, fetch, position)
 	if err == nil && marker.Position > position {
 		// Either a recovery has moved the position back to the end of a source that lost records, whose effects the
 		// state keeps as the outputs do, or a later leader has written a checkpoint.
@@ -154,76 +150,76 @@ func (t *task) loadState(
 		marker.Position = position
 	}
 	if err != nil {
-		c.Drop()
+		loaded.Drop()
 		return nil, err
 	}
 	if position >= 0 {
-		t.logger.Info("state loaded", "bytes", marker.Usage.Bytes, "took", time.Since(began).Round(time.Millisecond))
+		c.logger.Info("state loaded", "bytes", marker.Usage.Bytes, "took", time.Since(began).Round(time.Millisecond))
 	}
-	return &checkpoint{copy: c, Marker: marker}, nil
+	return &checkpoint{copy: loaded, Marker: marker}, nil
 }
 
-// resumeState returns the source offset at which to resume. The checkpoint is ahead of the saved position after a crash
+// resume returns the source offset at which to resume. The checkpoint is ahead of the saved position after a crash
 // between the two writes. It is behind if the changelog was restored from an older copy; the replay then rebuilds the
 // state.
-func (t *task) resumeState(ctx context.Context, saved partition.Position, version uint64) (int64, error) {
-	if (handover{t}).follows(version) {
-		t.dropState()
+func (c *checkpointer) resume(ctx context.Context, saved partition.Position, version uint64) (int64, error) {
+	if c.leavesToTail(version) {
+		c.drop()
 		return saved.Next, nil
 	}
-	position, err := t.openState(ctx)
+	position, err := c.open(ctx)
 	switch {
 	case err != nil || position >= 0:
 		return position, err
-	case t.stateful() && saved.Plan != "" && version == t.meta.Version:
-		t.table = nil
+	case c.Stateful() && saved.Plan != "" && version == c.Meta.Version:
+		c.table = nil
 		return 0, errStateLost
 	}
 	return saved.Next, nil
 }
 
-// checkpoint writes the changes of the state up to the source offset next. The outputs must be durable.
-func (t *task) checkpoint(ctx context.Context, next int64) error {
-	if t.table == nil {
+// checkpoint writes the changes of the state up to the task's position. The outputs must be durable.
+func (c *checkpointer) checkpoint(ctx context.Context) error {
+	if c.table == nil {
 		return nil
 	}
-	local := t.local.Load()
+	local, next := c.local.Load(), c.commit.Next()
 	if next <= local.Position {
 		return nil
 	}
-	t.table.Sweep(sweepLeast+sweepFactor*t.table.Changed(), t.table.Held()+state.CheckpointBytes)
-	t.table.Commit()
-	if err := t.table.Err(); err != nil {
+	c.table.Sweep(sweepLeast+sweepFactor*c.table.Changed(), c.table.Held()+state.CheckpointBytes)
+	c.table.Commit()
+	if err := c.table.Err(); err != nil {
 		return err
 	}
-	data, changes, err := local.copy.Checkpoint(t.table, next, time.Now())
+	data, changes, err := local.copy.Checkpoint(c.table, next, time.Now())
 	if err == nil {
-		err = t.appendCheckpoint(ctx, data, next)
+		err = c.appendCheckpoint(ctx, data, next)
 	}
 	if err != nil {
 		return fmt.Errorf("write a checkpoint of the state: %w", err)
 	}
-	if err := t.local.apply(context.WithoutCancel(ctx), changes, statestore.Marker{Position: next, Usage: t.table.Usage()}); err != nil {
-		t.dropState()
+	if err := c.local.apply(context.WithoutCancel(ctx), changes, statestore.Marker{Position: next, Usage: c.table.Usage()}); err != nil {
+		c.drop()
 		return err
 	}
-	t.table.Checkpointed()
-	if err := local.copy.RefreshFilter(ctx, t.table.Usage().Keys); err != nil {
-		t.dropState()
+	c.table.Checkpointed()
+	if err := local.copy.RefreshFilter(ctx, c.table.Usage().Keys); err != nil {
+		c.drop()
 		return err
 	}
 	return nil
 }
 
-func (t *task) appendCheckpoint(ctx context.Context, data []byte, next int64) error {
-	log, _, err := t.State.Changelogs.Open(t.meta.StateID(), t.number)
+func (c *checkpointer) appendCheckpoint(ctx context.Context, data []byte, next int64) error {
+	log, _, err := c.options.Changelogs.Open(c.Meta.StateID(), c.Number)
 	if err != nil {
 		return err
 	}
-	position := partition.OffsetPosition(t.origin, next)
-	// A crash can keep the source from getting the lane, and the records are not read again.
-	position.Plan = t.book.prefix(t.Loader.Image()) + t.lane.Encode()
-	done, err := log.Append(ctx, partition.Append{Data: data, Positions: []partition.Position{position}, Fence: t.fence, Guard: t.guard})
+	position := partition.OffsetPosition(c.Origin, next)
+	// A crash can keep the source from getting these, and the records are not read again.
+	position.Plan = c.counts.prefix(c.Image()) + c.time.Reached().Encode()
+	done, err := log.Append(ctx, c.commit.Fenced(data, position))
 	if err == nil && done.Duplicate {
 		err = errors.New("an earlier attempt wrote a checkpoint; loading it")
 	}
@@ -233,68 +229,86 @@ func (t *task) appendCheckpoint(ctx context.Context, data []byte, next int64) er
 	return log.Sync(ctx)
 }
 
-// moreArrives waits briefly for records if the position would be saved now. A task that keeps up with a busy source
-// would otherwise sync its position, and a checkpoint with most changes in it, each time it reaches the end.
-func (t *task) moreArrives(ctx context.Context) bool {
-	next := t.next.Load()
-	if t.table != nil && t.table.Changed() == 0 || next <= t.saved {
+// drop discards the local copy. Nothing can be saved before the task has resumed.
+func (c *checkpointer) drop() {
+	if c.table != nil {
+		c.table = nil
+		c.commit.SetResumed(false)
+	}
+	c.local.drop()
+}
+
+// release frees, after a failure, a copy that is unreadable or no longer needed here.
+func (c *checkpointer) release() {
+	if c.table != nil && c.table.Err() != nil || !c.Source.Leads() {
+		c.drop()
+	}
+}
+
+func (c *checkpointer) isFull() bool { return c.table != nil && c.table.Full() }
+
+// mayAdvance reports whether stream time may advance without a tick now. That takes a checkpoint, so it is allowed only when
+// one is due or the state has grown.
+func (c *checkpointer) mayAdvance() bool {
+	w := c.commit
+	if c.table == nil || w.Repeating() || w.Unverified() != nil || w.Next() <= c.local.Load().Position {
+		return false // no checkpoint can precede the next results
+	}
+	size := c.table.Usage().Bytes
+	c.leastBytes = min(c.leastBytes, size)
+	if size-c.leastBytes < min(eventtime.WatchGrowth, c.options.MaxBytes/4) && time.Since(w.SavedAt()) < saveInterval(c.table) {
 		return false
 	}
-	select {
-	case <-t.source.Advanced(next):
-		return t.hasRecords(next)
-	case <-time.After(idleAfter):
-	case <-ctx.Done():
-	}
-	return false
+	c.leastBytes = size
+	return true
 }
 
-// dropState discards the local copy. Nothing can be saved before the task has resumed.
-func (t *task) dropState() {
-	if t.table != nil {
-		t.table, t.resumed = nil, false
-	}
-	t.local.drop()
+// stateChanges are the changes of state that a segment makes. The zero value is that of a task without state.
+type stateChanges struct {
+	state       *pipeline.State
+	local       *statestore.Copy
+	bytesBefore int64
 }
 
-// releaseState frees, after a failure, a copy that is unreadable or no longer needed here.
-func (t *task) releaseState() {
-	if t.table != nil && t.table.Err() != nil || !t.source.Leads() {
-		t.dropState()
+// begin precedes the runs of a segment.
+func (c *checkpointer) begin(s *commit.Segment) stateChanges {
+	if c.table == nil {
+		return stateChanges{}
 	}
+	run := &pipeline.State{Table: c.table, Begin: s.Begin, End: s.End, Held: s.Plan.Held}
+	run.NoOffers = c.commit.Repeating() // transform.Outputs.Check then remembers what it has refused
+	changes := stateChanges{state: run, local: c.local.Load().copy, bytesBefore: c.table.Usage().Bytes}
+	c.table.SetLimit(int(changes.local.Share()))
+	return changes
 }
 
-func (t *task) stateFull() bool { return t.table != nil && t.table.Full() }
-
-// withState returns the context for the stretch's runs, and a function that keeps or reverts their changes.
-func (s *stretch) withState(ctx context.Context) (_ context.Context, end func(keep bool)) {
-	if s.table == nil {
-		return ctx, func(bool) {}
+// end keeps or reverts the changes.
+func (s stateChanges) end(keep bool) {
+	if s.state == nil {
+		return
 	}
-	s.state, s.stateBefore = &pipeline.State{Table: s.table, Begin: s.begin, End: s.end, Held: s.plan.Held}, s.table.Usage().Bytes
-	s.state.NoOffers = s.finishing() // transform.Outputs.Check then remembers what it has refused
-	table, local := s.table, s.local.Load().copy
-	table.SetLimit(int(local.Share()))
-	return pipeline.WithState(ctx, s.state), func(keep bool) {
-		if !keep {
-			table.Rollback(0)
-		}
-		table.Commit()
-		local.NoteTable(table.Held())
+	table := s.state.Table
+	if !keep {
+		table.Rollback(0)
 	}
+	table.Commit()
+	s.local.NoteTable(table.Held())
 }
 
-// checkQuota fails a stretch that grows the state beyond the limit. A stretch that may be written in part is exempt.
-func (s *stretch) checkQuota() error {
-	t, before := s.task, s.stateBefore
-	if t.table == nil || t.finishing() || t.table.Usage().Bytes <= max(before, t.State.MaxBytes) {
+// checkQuota fails a segment that grows the state beyond the limit. A segment that may be written in part is exempt.
+func (c *checkpointer) checkQuota(changes stateChanges) error {
+	if c.table == nil || c.commit.Repeating() {
+		return nil
+	}
+	limit := max(changes.bytesBefore, c.options.MaxBytes)
+	if c.table.Usage().Bytes <= limit {
 		return nil
 	}
 	for range 2 { // the first pass starts in the middle
-		t.table.Sweep(math.MaxInt, t.table.Held()+2*state.CheckpointBytes)
+		c.table.Sweep(math.MaxInt, c.table.Held()+2*state.CheckpointBytes)
 	}
-	if now := t.table.Usage().Bytes; t.table.Err() == nil && now > max(before, t.State.MaxBytes) {
-		return &quotaError{bytes: now, limit: t.State.MaxBytes}
+	if now := c.table.Usage().Bytes; c.table.Err() == nil && now > limit {
+		return &quotaError{bytes: now, limit: c.options.MaxBytes}
 	}
-	return t.table.Err()
+	return c.table.Err()
 }

@@ -29,7 +29,7 @@ const (
 func keyFlag(kind int) byte { return 0x10 << kind }
 
 // keyHistory has the source offset of the first row of each kind, so that the verdict on a tombstone does not depend on where
-// stretches end.
+// segments end.
 type keyHistory [keyKinds]int64
 
 func newKeyHistory(flags byte) (h keyHistory) {
@@ -62,28 +62,28 @@ func unrelated(old, key []byte) bool {
 
 // tombstoneCheck follows rekey through one batch.
 type tombstoneCheck struct {
-	*stretch
-	ctx  context.Context
-	base int64 // offset of the batch
+	segment *segment
+	ctx     context.Context
 
 	asked, reachesTable bool
 }
 
 // check implements pipeline.Input.Rekey.
 func (c *tombstoneCheck) check(r pipeline.Rekeying) error {
-	offset, kept := c.base+int64(c.source[r.Source].OffsetDelta), bytes.Equal(r.Old.Key, r.New.Key)
+	s := c.segment
+	offset, kept := s.offsetOf(r.Source), bytes.Equal(r.Old.Key, r.New.Key)
 	switch {
-	case offset < c.begin:
+	case offset < s.Begin:
 	case r.Old.Value != nil && (kept || r.Old.Key == nil):
-		c.keys.note(keptKey, offset)
+		s.keys.note(keptKey, offset)
 	case r.Old.Value != nil:
-		if c.keys.note(changedKey, offset); offset < c.keys[unrelatedKey] && unrelated(r.Old.Key, r.New.Key) {
-			c.keys.note(unrelatedKey, offset)
+		if s.keys.note(changedKey, offset); offset < s.keys[unrelatedKey] && unrelated(r.Old.Key, r.New.Key) {
+			s.keys.note(unrelatedKey, offset)
 		}
-	case r.Old.Key != nil && c.plan.ByKey:
-		seen := c.keys.before(offset)
+	case r.Old.Key != nil && s.Plan.ByKey:
+		seen := s.keys.before(offset)
 		stale := kept && seen != keyFlag(keptKey)
-		if stale && c.through.Partitioning().HidesOldKeys || (stale || seen&keyFlag(unrelatedKey) != 0) && c.deletesRows() {
+		if stale && s.pipeline.Partitioning().HidesOldKeys || (stale || seen&keyFlag(unrelatedKey) != 0) && c.deletesRows() {
 			return serde.ErrUnknownKey
 		}
 	}
@@ -92,9 +92,10 @@ func (c *tombstoneCheck) check(r pipeline.Rekeying) error {
 
 func (c *tombstoneCheck) deletesRows() bool {
 	if !c.asked {
-		image := c.Loader.Image()
-		placement := transform.Placement{Loader: c.Loader, Image: image, Graph: flows.Of(image)}
-		c.asked, c.reachesTable = true, placement.ReachesTable(c.ctx, flowgraph.Derivation.Named(c.meta.Declared().Name))
+		t := c.segment.task
+		image := t.Image()
+		placement := transform.Placement{Loader: t.Loader, Image: image, Graph: flows.Of(image)}
+		c.asked, c.reachesTable = true, placement.ReachesTable(c.ctx, flowgraph.Derivation.Named(t.Meta.Declared().Name))
 	}
 	return c.reachesTable
 }

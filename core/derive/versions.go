@@ -1,56 +1,31 @@
 package derive
 
 import (
-	"math"
 	"slices"
-	"sync/atomic"
 
+	"github.com/wasmill/wasmill/core/derive/internal/commit"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
-// versions are those of a derivation that a partition of its source may be in the middle of, as the plan that is saved
-// there may be of any of them. They outlive the partition's task, for its successor of another version. The task alone
-// writes them; who reads meanwhile finds too many rather than too few.
-type versions struct{ first, last atomic.Uint64 }
-
 // versionsAtStart are those that a partition may be in the middle of while nothing was read, or saved, there since the
 // process started. Of a derivation that was made since, it is in the middle of none: versions begin at 1.
-func (m *Manager) versionsAtStart(id uint64) *versions {
-	v := &versions{}
+func (m *Manager) versionsAtStart(id uint64) *commit.Versions {
+	v := &commit.Versions{}
 	for _, d := range m.options.AtStart {
 		if d.ID == id {
-			v.maybe(d.Version)
+			v.Include(d.Version)
 		}
 	}
 	return v
 }
 
 // extendVersions returns a copy of known that has an element for each partition of the source.
-func (m *Manager) extendVersions(known []*versions, spec Spec) []*versions {
+func (m *Manager) extendVersions(known []*commit.Versions, spec Spec) []*commit.Versions {
 	all := slices.Clone(known)
 	for len(all) < int(spec.Partitions) {
 		all = append(all, m.versionsAtStart(spec.ID))
 	}
 	return all
-}
-
-// maybe notes that a plan of a version is about to be saved.
-func (v *versions) maybe(version uint64) { v.last.Store(max(v.last.Load(), version)) }
-
-// settle notes that the saved plan is of a version, and reports whether that is new.
-func (v *versions) settle(version uint64) bool {
-	v.last.Store(version)
-	return v.first.Swap(version) != version
-}
-
-// forget notes that another broker leads the partition: it may be in the middle of any version then.
-func (v *versions) forget() {
-	v.last.Store(math.MaxUint64)
-	v.first.Store(0)
-}
-
-func (v *versions) has(version uint64) bool {
-	return v.first.Load() <= version && version <= v.last.Load()
 }
 
 // Settled says which replaced versions of derivations are needed no longer: no partition of the source is in the middle
@@ -85,7 +60,7 @@ func (d *derivation) needs(version uint64, others bool, told []Progress) bool {
 		switch {
 		case n >= 0 && told[n].First <= version:
 			return true
-		case n < 0 && (others || v.has(version)):
+		case n < 0 && (others || v.Has(version)):
 			return true
 		}
 	}

@@ -17,8 +17,8 @@ const revertVariable = "TEST_REVERTED_FIX"
 const rareSavesVariable = "TEST_RARE_SAVES"
 
 var rareSaves = harness.Change{
-	File: "core/derive/task.go", Old: "if !moved && !t.moreArrives(ctx) || time.Since(t.savedAt) > saveInterval(t.table) ||",
-	New: `if environment.Getenv("` + rareSavesVariable + `") == "" && (!moved && !t.moreArrives(ctx) || time.Since(t.savedAt) > saveInterval(t.table)) ||`,
+	File: "core/derive/save.go", Old: "return !moved && !t.moreArrives(ctx) || time.Since(t.commit.SavedAt()) > saveInterval(t.state.table) ||",
+	New: `return environment.Getenv("` + rareSavesVariable + `") == "" && (!moved && !t.moreArrives(ctx) || time.Since(t.commit.SavedAt()) > saveInterval(t.state.table)) ||`,
 }
 
 // reversion restores a fault of an earlier release, or removes a safeguard. In its change, REVERTED is a condition that holds if revertVariable
@@ -36,7 +36,7 @@ type reversion struct {
 var reversions = table[reversion]{
 	// A backlog for the rekey stage of "windows", whose source has several partitions.
 	"watermarks": {seed: 132, check: checkAccount, change: harness.Change{
-		File: "core/derive/tick.go", Old: "if t.plan.Held || !t.stateful()", New: "if REVERTED || t.plan.Held || !t.stateful()",
+		File: "core/derive/internal/eventtime/tick.go", Old: "if s.commit.Plan().Held ||", New: "if REVERTED || s.commit.Plan().Held ||",
 	}},
 	// A split in a pipeline, and a Kafka producer.
 	"order of added records": {seed: 382, check: checkOrder, change: harness.Change{
@@ -75,7 +75,7 @@ var reversions = table[reversion]{
 	}},
 	// Windows of a paused link and another stream, while the table has no link.
 	"links hold the watermark": {flow: true, seed: 1775, check: checkAccount, change: harness.Change{
-		File: "core/derive/lane.go", Old: "linked := source != nil &&", New: "linked := !REVERTED && source != nil &&",
+		File: "core/derive/internal/eventtime/graph.go", Old: "linked := source != nil &&", New: "linked := !REVERTED && source != nil &&",
 	}},
 	// Windows by a field.
 	"repartitioning": {flow: true, seed: 1714, check: checkWindows, change: harness.Change{
@@ -92,7 +92,8 @@ var reversions = table[reversion]{
 	}},
 	// Default settings, windows, and a future event in the first round of the only stream, which has one partition.
 	"the future closes no window": {flow: true, seed: 2251, check: checkAccount, change: harness.Change{
-		File: "core/derive/upstream.go", Old: "return streamtime.Present()", New: "if REVERTED { return 1 << 50 }; return streamtime.Present()",
+		File: "core/derive/internal/eventtime/graph.go", Old: "return streamtime.Present()",
+		New: "if REVERTED { return 1 << 50 }; return streamtime.Present()",
 	}},
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // TestMoreTopicsThanAPlanTakes: one batch routes to more topics than a plan can have, and keeps a record. All of it is
-// derived once, in several stretches, also when the derivation is started again in between.
+// derived once, in several segments, also when the derivation is started again in between.
 func TestMoreTopicsThanAPlanTakes(t *testing.T) {
 	const topics = 3300
 	counts := map[string]int{"source": 1, "derived": 1}
@@ -42,8 +42,8 @@ func TestMoreTopicsThanAPlanTakes(t *testing.T) {
 	wantValues(t, "derived", c.at("derived", 0).values(t), "keep", "keep")
 }
 
-// TestStretchIsBounded: batches that unpack to very much more than they take are derived a few at a time.
-func TestStretchIsBounded(t *testing.T) {
+// TestSegmentIsBounded: batches that unpack to very much more than they take are derived a few at a time.
+func TestSegmentIsBounded(t *testing.T) {
 	c := newCluster(map[string]int{"source": 1, "derived": 1})
 	m, _ := manage(t, c)
 	source, derived := c.at("source", 0), c.at("derived", 0)
@@ -56,7 +56,7 @@ func TestStretchIsBounded(t *testing.T) {
 	m.Reconcile(t.Context(), []Spec{c.spec(1, metadata.StartEarliest, commands)})
 	derived.await(t, records)
 	m.Close()
-	if most := maxStretchOutput + 5<<20; derived.largest > most {
+	if most := maxSegmentOutput + 5<<20; derived.largest > most {
 		t.Errorf("one append had %d bytes, the most is %d", derived.largest, most)
 	}
 }

@@ -2,14 +2,12 @@ package derive
 
 import (
 	"cmp"
-	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 	"github.com/wasmill/wasmill/wasm/state"
 )
@@ -56,46 +54,38 @@ func (o rowOrigin) overtakes(next rowOrigin) bool {
 		cmp.Or(cmp.Compare(o.generation, next.generation), cmp.Compare(o.timestamp, next.timestamp)) > 0
 }
 
-// checkOutput pauses at a row that the output has ceased to accept since the head checked it. No stage is left to fail on it.
-func (t tail) checkOutput(ctx context.Context, result *pipeline.Result) error {
-	return transform.PauseAtRefused(ctx, t.through, result, func(l *pipeline.Leaving) error { return t.output.Fits(l.Record, t.outputs.Codec()) })
-}
-
 // dropOvertaken removes the overtaken rows among the records [first, end) of a run. It returns the records of which nothing
 // remains, and counts them as filtered.
-func (t tail) dropOvertaken(result *pipeline.Result, first, end int) (map[int]bool, error) {
-	omitted, err := t.admitRows(result, func(source int) bool { return first <= source && source < end })
+func (in *shuffleInput) dropOvertaken(s *segment, result *pipeline.Result, first, end int) (map[int]bool, error) {
+	omitted, err := in.admitRows(s, result, func(source int) bool { return first <= source && source < end })
 	for range omitted {
-		t.tally.Omit(pipeline.OutcomeStored)
-		t.tally.Count(pipeline.OutcomeFiltered)
+		s.tally.Omit(pipeline.OutcomeStored)
+		s.tally.Count(pipeline.OutcomeFiltered)
 	}
 	return omitted, err
 }
 
-// restoreOrder notes the rows of a run again, after a rollback of the state. The stretch ends before the offset next.
-func (t tail) restoreOrder(result *pipeline.Result, base, next int64) error {
-	_, err := t.admitRows(result, func(source int) bool {
-		offset := base + int64(t.source[source].OffsetDelta)
-		return t.begin <= offset && offset < next
-	})
+// restore notes the rows of a run again.
+func (in *shuffleInput) restore(s *segment, result *pipeline.Result, next int64) error {
+	_, err := in.admitRows(s, result, func(source int) bool { return s.Begin <= s.offsetOf(source) && s.offsetOf(source) < next })
 	return err
 }
 
-// admitRows is dropOvertaken without the counting, for the records that the stretch has taken.
-func (t tail) admitRows(result *pipeline.Result, taken func(source int) bool) (omitted map[int]bool, _ error) {
-	by := t.through.Partitioning()
-	if !by.Orders || !t.meta.IsTail() || t.table == nil {
+// admitRows is dropOvertaken without the counting, for the records that the segment has taken.
+func (in *shuffleInput) admitRows(s *segment, result *pipeline.Result, taken func(source int) bool) (omitted map[int]bool, _ error) {
+	by := s.pipeline.Partitioning()
+	if !by.Orders || s.state == nil {
 		return nil, nil
 	}
-	image := t.Loader.Image()
-	source := image.Topic(t.meta.Declared().Topic)
+	image := in.Image()
+	source := image.Topic(in.Meta.Declared().Topic)
 	if source == nil {
 		return nil, nil
 	}
-	rows := lastRows{table: t.table, now: time.Now().UnixMilli(), output: t.output.Name}
+	rows := lastRows{table: s.state.Table, now: time.Now().UnixMilli(), output: s.Output.Name}
 	overtaken := func(e pipeline.Emitted) bool {
-		from, ok := t.envelope(e.Source)
-		topic := cmp.Or(e.Topic, t.output.Name)
+		from, ok := s.envelope(e.Source)
+		topic := cmp.Or(e.Topic, s.Output.Name)
 		if to := image.Topic(topic); !ok || e.Key == nil || !taken(e.Source) || to == nil || !to.Compacted() ||
 			e.Topic != "" && result.Outcome(e.Source) == pipeline.OutcomeDeadLettered {
 			return false
@@ -123,7 +113,7 @@ func (t tail) admitRows(result *pipeline.Result, taken func(source int) bool) (o
 		}
 		maps.DeleteFunc(omitted, func(source int, _ bool) bool { return result.Outcome(source) != pipeline.OutcomeStored })
 	}
-	return omitted, t.table.Err()
+	return omitted, s.state.Table.Err()
 }
 
 // lastRows has the origin of the last row that a tail has written for each topic and key.
