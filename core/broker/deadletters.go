@@ -73,6 +73,7 @@ func (d DeadLetters) redeliver(ctx context.Context, name string, r api.Replay) (
 // replayer implements deadletter.Caller.
 type replayer struct{ broker *Broker }
 
+// MayChangePipeline guards the skipping of stages in a replay. A signed header in its place would need a cluster key.
 func (r replayer) MayChangePipeline(ctx context.Context, topic string) error {
 	return access.Transforms{Guard: r.broker.guard}.ChangePipeline(ctx, topic)
 }

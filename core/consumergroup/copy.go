@@ -6,7 +6,8 @@ import "time"
 const renewCopiesAfter = 24 * time.Hour
 
 // Copy stores offsets that the group has in another cluster. It never replaces an offset that was committed or reset
-// here, and stores nothing while the group has members. It reports whether it left out an offset for these reasons.
+// here, and stores nothing while the group has members. It reports whether it left out an offset for these reasons. A
+// local group of the same name would otherwise skip records.
 func (g *Group) Copy(offsets []Offset, topics Topics, now time.Time) (moved bool) {
 	if g.Size() > 0 {
 		return true

@@ -26,6 +26,8 @@ const (
 	keyKinds
 )
 
+// keyFlag returns the flag of a kind of rows. A task keeps only flags, because a map of old to new keys would have the
+// table's size.
 func keyFlag(kind int) byte { return 0x10 << kind }
 
 // keyHistory has the source offset of the first row of each kind, so that the verdict on a tombstone does not depend on where

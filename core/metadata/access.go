@@ -82,7 +82,8 @@ type Secret struct {
 	Revision uint64 `json:"revision,omitempty"`
 }
 
-// producerRange is ownedRange producer ids, from First, that only one owner gets.
+// producerRange is ownedRange producer ids, from First, that only one owner gets. Ownership thus needs no change to
+// batches.
 type producerRange struct {
 	Owner string `json:"owner"`
 	First int64  `json:"first"`

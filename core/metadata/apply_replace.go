@@ -8,7 +8,8 @@ import (
 )
 
 // replaceBroker prepares the partitions of a broker whose id passes to an empty data directory. The new directory must
-// join their groups: as a founder it would take part without what its predecessor had stored.
+// join their groups: as a founder it would take part without what its predecessor had stored. It refuses if the old
+// directory has a partition's only copy, because that disk may only be unmounted.
 func replaceBroker(next *Image, id string) error {
 	var only []string
 	for _, old := range next.Topics() {

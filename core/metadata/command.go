@@ -296,7 +296,8 @@ type envelope struct {
 	Data    json.RawMessage `json:"data"`
 }
 
-// EncodeEntry is the entry's bytes in the log. The caller owns them.
+// EncodeEntry is the entry's bytes in the log. The caller owns them. Commands are JSON: they are few, so readability
+// matters more than size.
 func EncodeEntry(e Entry) ([]byte, error) {
 	if e.Command == nil {
 		return nil, errcode.New(errcode.InvalidRequest, "encode metadata command: there is none")

@@ -14,7 +14,8 @@ import (
 const maxGrowthEnds = 1 << 18
 
 // Growth records an addition of partitions, which moves keys. It orders the records of a key across partitions: those
-// before the boundaries precede all others. It needs FlowVersion.
+// before the boundaries precede all others. It needs FlowVersion. The boundaries are offsets, which need no clock and
+// survive compaction.
 type Growth struct {
 	Partitions int32   `json:"partitions"` // after the addition
 	Ends       []int64 `json:"ends"`       // of the earlier partitions, just before the addition

@@ -86,7 +86,8 @@ type Grouping struct {
 
 func (g *Grouping) hasKeyValues() bool { return g != nil && g.KeyValues }
 
-// Spans reports whether a group can be in several partitions of a source. old is nil for a new derivation.
+// Spans reports whether a group can be in several partitions of a source. old is nil for a new derivation. A single
+// source partition needs no repartitioning, which would double its writes.
 func (g Grouping) Spans(source *Topic, old *Derivation) bool {
 	grown := source.Grown() || old != nil && old.SourcePartitions > 0 && old.SourcePartitions < source.Partitions
 	return g.Orders || g.Stateful && source.Partitions > 1 && (g.Regroups || grown || old != nil && old.Strays == StraysFound)

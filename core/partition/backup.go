@@ -106,7 +106,8 @@ func (h Hold) Capture(ctx context.Context) (*Capture, error) {
 }
 
 // Outlive keeps the capture readable after its partition was deleted or moved. It then takes one unit of files for each
-// segment, until Release. If there are too few, later reads fail.
+// segment, until Release. If there are too few, later reads fail. A deleted topic must stay in the backup, because
+// other resources of the cut refer to it.
 func (c *Capture) Outlive(files *semaphore.Weighted) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -11,7 +11,8 @@ const markerBytes = 192
 // keepMarkerRoomLocked is called with stateMu held, after the open transactions may have changed.
 func (m *machine) keepMarkerRoomLocked() { m.log.KeepRoom(int64(len(m.state.open)) * markerBytes) }
 
-// reserve reserves room in the log for an append, and returns the size to release.
+// reserve reserves room in the log for an append, and returns the size to release. It precedes the proposal, because a
+// full disk in StoreLogs would depose the leader.
 func (w *appender) reserve(a *Append, extensions int) (size int, err error) {
 	size = len(a.Data) + extensions
 	switch {

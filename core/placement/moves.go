@@ -33,7 +33,7 @@ func (c Conditions) Rebalance(image *metadata.Image) []metadata.MoveReplicas {
 }
 
 // RebalanceBySize is Conditions.Rebalance, and also spreads the bytes as far as the other goals allow. For balance, it
-// gives no broker more than it has room for.
+// gives no broker more than it has room for. Replica counts rank above sizes, because counts predict future load.
 func (c Conditions) RebalanceBySize(image *metadata.Image, usage Usage) []metadata.MoveReplicas {
 	l := newLayout(image, c)
 	l.weigh(image, usage)

@@ -7,7 +7,8 @@ import (
 )
 
 const (
-	// InvalidDue is the Timer.Due of a record whose due time is malformed or excessive.
+	// InvalidDue is the Timer.Due of a record whose due time is malformed or excessive. Such a record fails in the
+	// queue and not at its write, because a topic does not know its queues.
 	InvalidDue = math.MaxInt64
 	// MaxTimers is the number of timers at which a queue must stop reading records that need another.
 	MaxTimers = 5_000_000

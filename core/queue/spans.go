@@ -47,7 +47,8 @@ type status struct {
 	Deliveries int32  `json:"deliveries"`
 	Lease      uint64 `json:"lease"` // the id of the last one
 	Until      int64  `json:"until"` // nothing is done with the record before this time
-	// Blocked means that the queue's view rejected the record or failed on it. Until is the time of the retry.
+	// Blocked means that the queue's view rejected the record or failed on it. Until is the time of the retry. The
+	// record stays pending, because a dead letter would leak or lose it.
 	Blocked bool `json:"blocked,omitempty"`
 }
 

@@ -6,6 +6,7 @@ import (
 )
 
 // BrokerTime is the bit of Record.Attributes that marks a timestamp from a broker's clock. Kafka does not use the bit.
+// Arrival times could not tell such a timestamp from a buffering producer's.
 const BrokerTime int8 = 1
 
 // BrokerTimestamp returns the timestamp that a broker gave to the first record of b. It decompresses nothing, because

@@ -19,7 +19,8 @@ const (
 // viewCache lets the readers of a view share one run of its pipeline per batch. Readers always read the stored batch
 // first, so an entry cannot bring back a deleted record. The oldest entries are evicted first.
 //
-// A view with one reader stores no results: its entries only detect that a batch is read twice.
+// A view with one reader stores no results: its entries only detect that a batch is read twice. Eviction ignores use,
+// because consumers follow each other through the log.
 type viewCache struct {
 	limit int64
 

@@ -114,7 +114,8 @@ func (c *Coordinator) fail(t record.Transaction) error {
 }
 
 // commit commits a transaction, with the offsets of a group if the request has any. If the group refuses these it is aborted,
-// unless an earlier attempt has committed it.
+// unless an earlier attempt has committed it. It returns after the markers are written, so that the producer can read
+// its writes.
 func (c *Coordinator) commit(ctx context.Context, r *Request) (record.Transaction, error) {
 	refused := c.stage(ctx, r)
 	if refused == nil {

@@ -8,7 +8,7 @@
 //
 // Each directory therefore has an epoch, which rises after each start and then at an interval. It is durable before anybody is
 // told. Brokers remember each other's epochs. A directory is stale if another run of its broker has reached a higher epoch than
-// this run began with.
+// this run began with. Epochs are not in the metadata, because their check must precede any vote.
 package witness
 
 import (

@@ -37,7 +37,8 @@ func Evict(fsys FS, name string) bool {
 	return err == nil && cached == 0
 }
 
-// Cached reports whether all bytes between two positions are in the page cache. It is false if that is unknown.
+// Cached reports whether all bytes between two positions are in the page cache. It is false if that is unknown. It
+// prefers cachestat, because mincore costs half as much as the wake-up that it avoids.
 func Cached(f File, from, to int64) bool {
 	page := int64(os.Getpagesize())
 	from -= from % page

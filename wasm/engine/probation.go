@@ -21,7 +21,8 @@ const (
 	heavyInterval = time.Second
 )
 
-// probation is the state of one module. Safe for concurrent use.
+// probation is the state of one module. Safe for concurrent use. It delays calls instead of refusing them, because
+// refusals would let one client block the others.
 type probation struct {
 	active, heavy atomic.Bool
 	batches       *rate.Limiter // while heavy

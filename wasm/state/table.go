@@ -30,7 +30,8 @@ func (u Usage) memory() int64 {
 }
 
 const (
-	// CheckpointBytes is half the size of the changes at which a table is full.
+	// CheckpointBytes is half the size of the changes at which a table is full. One more run adds at most 56 MiB to a
+	// full table, and a message between brokers holds 80 MiB.
 	CheckpointBytes = 8 << 20
 	// FramingBytes is the most that a change takes in a checkpoint besides its key and value.
 	FramingBytes = 16
@@ -39,7 +40,8 @@ const (
 	defaultLimit  = 32 << 20
 )
 
-// Table is the state of all stages of a pipeline in one source partition. Not safe for concurrent use.
+// Table is the state of all stages of a pipeline in one source partition. Not safe for concurrent use. It shares no
+// values with its buffer, which saves cache misses at the cost of memory.
 type Table struct {
 	// Present is the time after which a timestamp is in the future. Only Stage.Reached depends on it.
 	Present int64

@@ -17,7 +17,8 @@ import (
 )
 
 // Identity tells a file from its copies, and is the content of an anchor. An attribute is 0 if the system does not report
-// it, or may change it in a restart.
+// it, or may change it in a restart. The change time is no attribute, because Kubernetes changes a volume's owner at
+// each start.
 type Identity struct {
 	Inode      uint64 `json:"inode"`
 	BornAt     int64  `json:"born_at"`               // Unix nanoseconds

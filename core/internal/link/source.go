@@ -170,6 +170,7 @@ type divergence struct{ reason string }
 
 func (d *divergence) Error() string { return d.reason }
 
+// diverged returns an error that stops only one topic, so that a re-created scratch topic does not halt a standby.
 func diverged(format string, args ...any) error {
 	return &divergence{fmt.Sprintf(format, args...) +
 		"; delete the local topic to copy it again, or force its promotion to keep its records"}

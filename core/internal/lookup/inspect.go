@@ -19,7 +19,8 @@ type inspection struct {
 	hiding [][]int64 // by partition: sorted offsets
 }
 
-// keeps reports whether a tombstone may hide a row.
+// keeps reports whether a tombstone may hide a row. Other tombstones may expire, because an application may use a key
+// in several partitions.
 func (i inspection) keeps(partition int32, offset int64) bool {
 	if int(partition) >= len(i.ends) || offset >= i.ends[partition] {
 		return true

@@ -17,7 +17,8 @@ import (
 // minCompiledName is the length below which a name occurs in compiled code by chance.
 const minCompiledName = 4
 
-// namedRoutes finds the undeclared routes to tables whose destination is a constant in a module. It is safe for concurrent use.
+// namedRoutes finds the undeclared routes to tables whose destination is a constant in a module. It is safe for
+// concurrent use. Without it, a lookup would have to wait for every derivation with a custom module.
 type namedRoutes struct {
 	modules pipeline.ModuleSource
 

@@ -29,7 +29,8 @@ func parseProxy(text string) (*url.URL, error) {
 	return u, nil
 }
 
-// tunnel connects to an address through a proxy.
+// tunnel connects to an address through a proxy. Unless the operator lets the proxy resolve names, the address is a
+// checked one: the proxy's lookup would bypass the allow list.
 func (d *Dialer) tunnel(ctx context.Context, proxy *url.URL, address string) (net.Conn, error) {
 	raw, err := d.dial(ctx, "tcp", Address(proxy))
 	if err != nil {

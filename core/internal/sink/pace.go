@@ -72,7 +72,8 @@ func (p *pacer) refund(interval time.Duration) {
 }
 
 // shareRate gives this broker the part of the rate limit that its partitions have. A broker that leads none can still
-// redeliver, at the rate of one partition.
+// redeliver, at the rate of one partition. Brokers do not lend each other unused rate, which would need a coordinator
+// for every request.
 func (r *Runner) shareRate(led int, total int32) {
 	if d, ok := r.Destination.(RateLimited); ok {
 		r.interval.Store(int64(d.RequestInterval()) * int64(total) / int64(max(led, 1)))

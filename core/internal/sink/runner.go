@@ -30,7 +30,8 @@ type Options struct {
 	Outputs     Outputs
 	// StoresReplies is set if the sink has a reply topic.
 	StoresReplies bool
-	// Skips are the records to give up at their next failure.
+	// Skips are the records to give up at their next failure. A skip waits for a failure, because its offset could name
+	// a good record.
 	Skips   []api.SinkSkip
 	History *History
 	Memory  *Account

@@ -21,7 +21,8 @@ func (in Entries) hides(b record.Batch) bool {
 }
 
 // cleaner turns entries into blocks. A block needs no state to be read: it has no aborted or deleted records, and a
-// gap batch for every offset without a record. So its entries can also be restored into a Raft log.
+// gap batch for every offset without a record. So its entries can also be restored into a Raft log. Replicas would
+// otherwise have to list the aborted transactions of remote records forever.
 type cleaner struct {
 	next    int64  // the offset after the last block
 	term    uint64 // of the last entry

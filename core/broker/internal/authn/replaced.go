@@ -12,7 +12,8 @@ import (
 const keptRevisions = 4
 
 // history has the recent revisions of each user, newest first. It tells a client with a replaced password from one that
-// guesses. It is kept only in memory. The zero value is ready and safe for concurrent use.
+// guesses. It is kept only in memory. The zero value is ready and safe for concurrent use. Old hashes stay out of the
+// metadata, because they do not belong in backups.
 type history struct {
 	revisions atomic.Pointer[map[string][]*metadata.User]
 }

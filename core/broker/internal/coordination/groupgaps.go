@@ -26,7 +26,8 @@ const (
 )
 
 // WatchGaps finds and stores the gaps after the offsets that Kafka clients have committed, until ctx ends. A stored gap
-// does not count as lag, and lets its consumer resume when retention has passed the committed offset.
+// does not count as lag, and lets its consumer resume when retention has passed the committed offset. The gap is stored
+// beside the commit, because moving the commit would skip records that a replaced view shows.
 func (svc *Groups) WatchGaps(ctx context.Context) {
 	s := gapScanner{groups: svc}
 	for pause := scanGapsEvery; ; {

@@ -57,7 +57,8 @@ type switchover struct {
 // retryError is a failure that another attempt may avoid.
 type retryError struct{ error }
 
-// Switch makes all changes of a request or none. It returns when the new flow runs.
+// Switch makes all changes of a request or none. It returns when the new flow runs. It is one request, so that the
+// client's latency cannot extend a hold.
 func (s *Service) Switch(ctx context.Context, r Request) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -39,7 +39,8 @@ func (p *Promotion) suspendRetention(ctx context.Context) map[string][]int64 {
 	return unread
 }
 
-// resumeRetention ends the suspensions that no reader needs any more. After a failure, the next call retries.
+// resumeRetention ends the suspensions that no reader needs any more. After a failure, the next call retries. A
+// suspension has no time limit, which would only postpone the loss.
 func (s *Service) resumeRetention(ctx context.Context, topics []*metadata.Topic) {
 	all := s.newReaders(ctx)
 	for _, t := range topics {

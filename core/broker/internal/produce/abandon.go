@@ -29,6 +29,7 @@ type partlyRouted struct {
 }
 
 // unblock resolves a batch whose repetition a has failed with cause. current is the attempt by the current pipeline.
+// Its last resort is a failure, because acknowledging the records of a deleted topic would hide their loss.
 func (u *sequencedUnit) unblock(ctx context.Context, a, current *sequencedAttempt, earlier partlyRouted, cause error) error {
 	rejected := errcode.Is(cause, errcode.InvalidRecord)
 	if rejected && u.canTakeOver(a, current, earlier) {

@@ -33,7 +33,8 @@ func isWebhook(b record.Batch) bool {
 	return b.ProducerID() >= partition.FirstKeyID && b.ProducerEpoch() == webhookEpoch
 }
 
-// ProduceWebhook writes a record once per key. The error is INVALID_RECORD if the write pipeline rejects it.
+// ProduceWebhook writes a record once per key. The error is INVALID_RECORD if the write pipeline rejects it. An
+// unreachable partition must not stop a webhook: GitHub does not retry, so a rare duplicate is better.
 func (w *Writer) ProduceWebhook(ctx context.Context, topicName, key string, rec record.Record) (*ProduceResult, error) {
 	r, err := w.openProduce(ctx, topicName)
 	if err != nil {

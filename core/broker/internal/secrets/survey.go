@@ -77,7 +77,8 @@ func keysInUse(secrets []*metadata.Secret) (ids []string) {
 	return slices.Compact(ids)
 }
 
-// missingKeys lists the ids of the keys that encrypt secrets and are not among keys.
+// missingKeys lists the ids of the keys that encrypt secrets and are not among keys. A broker that lacks one still
+// starts, because the secrets could otherwise never be set again.
 func missingKeys(secrets []*metadata.Secret, keys []string) []string {
 	return slices.DeleteFunc(keysInUse(secrets), func(id string) bool { return slices.Contains(keys, id) })
 }

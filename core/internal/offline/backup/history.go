@@ -59,7 +59,8 @@ func (r *Repository) identified(ctx context.Context, id string) (*Manifest, erro
 
 // continues reports whether m was taken from the same cluster as an older backup, and not from a file copy. One common
 // data directory suffices, because brokers are replaced. Brokers that cannot identify theirs are given the benefit of
-// the doubt: their backups would otherwise never be pruned.
+// the doubt: their backups would otherwise never be pruned. A copy's backups are separated instead of refused, because
+// a location cannot tell which cluster is the original.
 func (m *Manifest) continues(older *Manifest) bool {
 	if witness.Origin(m.ClusterID) != witness.Origin(older.ClusterID) || m.Copy != older.Copy {
 		return false

@@ -23,6 +23,7 @@ type Policy struct {
 	rules   index
 	denials index // the part of rules that denies
 	// subjectDenials are the denials of certificate subjects, by subjectKey, so that they apply in every spelling.
+	// Grants need the exact spelling, so that no other subject gains access.
 	subjectDenials index
 }
 

@@ -49,7 +49,9 @@ func (e *exporter) cached(key exportKey) (_ exportResult, current bool) {
 	return result, time.Now().Before(result.until)
 }
 
-// remoteID registers a schema if the remote registry lacks it. A known id stays in use during an outage of either registry.
+// remoteID registers a schema if the remote registry lacks it. A known id stays in use during an outage of either
+// registry. The records of a refused schema wait, because one missing permission would otherwise dead-letter a whole
+// topic.
 func (e *exporter) remoteID(ctx context.Context, local serde.Identity, p part, topic sink.TopicSubjects) (int, error) {
 	key := exportKey{local.ID, local.Fingerprint, p}
 	if last, current := e.cached(key); current || last.id != 0 && len(e.turn) > 0 {

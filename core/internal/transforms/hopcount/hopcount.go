@@ -1,5 +1,6 @@
 // Package hopcount reads and writes the record headers that bound cycles between topics. The broker restores them
-// after it runs a module, so that a module cannot reset them.
+// after it runs a module, so that a module cannot reset them. Cycles are bounded instead of refused, because retries
+// through dead letters and replies are useful.
 package hopcount
 
 import (

@@ -17,7 +17,8 @@ import (
 const maxDepth = 10_000
 
 // Selector finds the group of a record as plugins/json/src/identity.rs does. Stored state depends on its results. For a
-// record that the plugin rejects, any result will do.
+// record that the plugin rejects, any result will do. The broker finds the group itself, because a hidden rekey stage
+// would replace the record's key.
 type Selector struct {
 	KeyValues bool // as in metadata.Shuffle
 

@@ -22,6 +22,7 @@ const (
 	unfit fit = iota
 	held
 	// approximated means that the column has the nearest value, so the original must be kept among the extra members.
+	// Refusing it would reject the nanoseconds of most Go and Java producers.
 	approximated
 	// heldIfDecoded is an integer that is not a float, but is the JSON form of one.
 	heldIfDecoded

@@ -15,7 +15,8 @@ const maxLeaves = 1000
 
 const maxDecimalDigits = 38
 
-// Evolution adds and widens the columns of a table, so that they can hold further types. It removes and renames none.
+// Evolution adds and widens the columns of a table, so that they can hold further types. It removes and renames none. A
+// column that the owner has dropped returns, because skipping its field would lose values unnoticed.
 type Evolution struct {
 	Fields       []iceberg.NestedField
 	LastColumnID int
