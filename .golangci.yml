@@ -58,7 +58,7 @@ linters:
         - -QF1008 # a selector may name the embedded field
   exclusions:
     rules:
-      - path: (_test\.go|^raftstore/vfs/vfstest/|^core/broker/internal/brokertest/|^core/httpapi/apitest/|^core/record/recordtest/|^sdk/go/wasmilltest/|^wasm/wasmtest/|^tests/|^benchmarks/)
+      - path: (_test\.go|^raftstore/vfs/vfstest/|^core/broker/internal/brokertest/|^core/server/httpapi/apitest/|^core/record/recordtest/|^sdk/go/wasmilltest/|^wasm/wasmtest/|^tests/|^benchmarks/)
         linters: [bodyclose, durationcheck, errcheck, errorlint, forbidigo, noctx, nolintlint, usestdlibvars, usetesting]
       - path: ^(cmd|plugins|sdk)/ # programs, and guests, which may only write to stderr
         linters: [forbidigo, noctx]

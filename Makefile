@@ -56,7 +56,7 @@ BENCHFLAGS ?=
 CRASH_PACKAGES ?= ./core/... ./raftstore/... ./tests/...
 
 # Packages whose code make mutate changes. A package's result is a file under .mutate; one that is there is kept.
-MUTATE ?= core/record core/replica core/partition raftstore/log raftstore/stable raftstore/snapshot \
+MUTATE ?= core/record core/storage/replica core/storage/partition raftstore/log raftstore/stable raftstore/snapshot \
 	raftstore/boltlog raftstore/group raftstore/vfs
 
 # What the code must build for besides the machine at hand. Linux is what is tested.
@@ -294,9 +294,9 @@ CI_LARGE  := ^Test(JoinStateIsBoundedOnABacklog|RowDoesNotLoadALargeTable|Schema
 
 # The race detector slows tests about fourfold, so CI uses it only for the short tests of CI_RACED and for whole
 # brokers in a cluster. CONTRIBUTING.md lists the checks for a release.
-CI_RACED := ./raftstore/group ./raftstore/peer ./raftstore/transport ./core/replica ./core/partition ./core/derive \
-	./core/broker/internal/produce ./core/broker/internal/fetch ./core/broker/internal/coordination ./core/kafkaapi \
-	./core/kafkaapi/internal/share ./core/dispatch ./sdk/client/go
+CI_RACED := ./raftstore/group ./raftstore/peer ./raftstore/transport ./core/storage/replica ./core/storage/partition ./core/stream/derive \
+	./core/broker/internal/produce ./core/broker/internal/fetch ./core/broker/internal/coordination ./core/server/kafkaapi \
+	./core/server/kafkaapi/internal/share ./core/consume/queues ./sdk/client/go
 
 # The longest packages are named first, so that they start first. deploy-test runs tests/deploy.
 ci-test: PACKAGES = ./tests/e2e ./tests/crash $(filter-out %/tests/deploy,$(shell $(GO) list ./...))

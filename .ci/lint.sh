@@ -38,7 +38,7 @@ lint_js() {
     cp -R .ci/eslint .tools
     npm install --prefix .tools/eslint --no-audit --no-fund --loglevel=error
     # make lint-types lints the web console, with rules for React.
-    files '*.js' '*.mjs' '*.ts' ':!cmd/console' ':!core/internal/console' |
+    files '*.js' '*.mjs' '*.ts' ':!cmd/console' ':!core/server/console' |
         xargs -r .tools/eslint/node_modules/.bin/eslint --config .tools/eslint/config.mjs --max-warnings 0 || status=1
 }
 

@@ -11,21 +11,23 @@ import (
 )
 
 // leaves know nothing of the rest.
-var leaves = []string{"core/errcode", "core/flow", "core/record", "raftstore/vfs"}
+var leaves = []string{"core/errcode", "core/metadata/flow", "core/record", "raftstore/vfs"}
 
-// sharedInCore may be imported by every layer. The compiler restricts these packages to core.
+// sharedInCore may be imported by every package of core that the order of subjects allows.
 var sharedInCore = []string{
-	"core/internal/awsauth", "core/internal/backoff", "core/internal/console", "core/internal/coordination", "core/internal/lookup",
-	"core/internal/outbound", "core/internal/remedy", "core/internal/schema", "core/internal/security", "core/internal/transforms",
-	"core/internal/sink", "core/internal/supervise", "core/internal/webhook", "core/internal/workers",
+	"core/connect/sink", "core/connect/webhook", "core/consume/classicgroup", "core/consume/shareconfig", "core/consume/statebudget",
+	"core/errcode/remedy", "core/guard/auth", "core/guard/outbound", "core/guard/quota", "core/guard/secretkey", "core/guard/awsauth",
+	"core/schema", "core/server/console", "core/stream/account", "core/stream/answers", "core/stream/barrier", "core/stream/builtin",
+	"core/stream/copies", "core/stream/flows", "core/stream/linkquery", "core/stream/lookup", "core/stream/resume",
+	"core/stream/shuffle", "core/stream/statestore", "core/stream/streamtime", "core/task",
 }
 
 // belowBroker is what core/broker and its internal packages may import.
 var belowBroker = with(leaves,
-	"core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata",
-	"core/controller", "core/partition", "core/peerapi", "core/placement", "core/reassign", "core/replica",
-	"core/rollout", "core/transform", "core/derive", "core/queue", "core/dispatch", "core/consumergroup",
-	"core/coordinator", "core/txn", "core/witness", "core/internal/tier",
+	"core/guard/admission", "core/api", "raftstore", "wasm", "core/storage/datadir", "core/metadata/immutable", "core/metadata",
+	"core/cluster/controller", "core/storage/partition", "core/broker/internal/peerapi", "core/cluster/placement", "core/cluster/reassign", "core/storage/replica",
+	"core/stream/rollout", "core/stream/transform", "core/stream/derive", "core/consume/queuestate", "core/consume/queues", "core/consume/groupstate",
+	"core/consume/groups", "core/consume/txn", "core/cluster/witness", "core/storage/tier",
 )
 
 // brokerPart is belowBroker plus the named packages of core/broker/internal.
@@ -41,41 +43,40 @@ func brokerPart(names ...string) []string {
 // the packages below it too, and the longest entry that fits counts; a package may always import what
 // is below itself.
 var layers = map[string][]string{
-	"core/errcode":                        nil,
-	"core/flow":                           nil,
-	"core/admission":                      {"core/errcode"},
-	"raftstore/vfs":                       nil,
-	"core/record":                         {"core/errcode"},
-	"core/api":                            {"core/errcode"},
-	"core/health":                         {"core/api", "core/errcode"},
-	"core/recordjson":                     {"core/errcode", "core/record"},
-	"core/internal":                       {"core/errcode"},
-	"core/internal/transforms/account":    {"core/api", "wasm/pipeline"},
-	"core/internal/transforms/answers":    {"core/record", "wasm/abi", "wasm/pipeline"},
-	"core/internal/transforms/barrier":    {"core/errcode", "core/internal/workers"},
-	"core/internal/transforms/copies":     {"core/api", "core/flow", "core/internal/schema", "core/metadata", "wasm/abi"},
-	"core/internal/transforms/flows":      {"core/flow", "core/internal/schema", "core/metadata"},
-	"core/internal/transforms/hopcount":   {"core/record"},
-	"core/internal/transforms/linkquery":  {"core/flow"},
-	"core/internal/transforms/resume":     {"core/metadata", "core/record", "wasm/abi"},
-	"core/internal/transforms/shuffle":    {"core/internal/schema", "core/metadata", "core/record"},
-	"core/internal/lookup":                with(leaves, "core/api", "core/metadata", "wasm/pipeline", "wasm/javascript"),
-	"core/internal/awsauth":               {},
-	"core/internal/outbound":              {"core/api", "core/errcode"},
-	"core/internal/sink":                  with(leaves, "core/admission", "core/api", "core/partition", "core/recordjson", "wasm/pipeline"),
-	"core/internal/sink/iceberg":          with(leaves, "core/api", "core/internal/sink", "core/internal/objectstore", "wasm/pipeline"),
-	"core/internal/webhook":               {"core/api", "core/errcode", "core/internal/schema", "core/record"},
-	"core/internal/security/auth":         {"core/api", "core/errcode", "wasm/abi"},
-	"core/internal/schema/builtin":        {"plugins"},
-	"core/internal/schema/registry":       with(leaves, "core/admission", "core/statelog"),
-	"core/internal/schema/serde":          with(leaves, "core/admission", "wasm/pipeline"),
-	"core/internal/schema/workmem":        {"core/admission", "core/errcode"},
-	"core/internal/schema":                {"core/admission", "core/errcode"},
-	"core/internal/transforms/statestore": {"core/errcode", "core/record", "wasm/state"},
-	"core/internal/transforms/streamtime": {"core/record", "wasm/pipeline", "wasm/state"},
-	"core/schema":                         nil,
-	"core/witness":                        {"raftstore/vfs"},
-	"core/datadir":                        {"raftstore/vfs", "raftstore/log"},
+	"core/errcode":              nil,
+	"core/metadata/flow":        nil,
+	"core/guard/admission":      {"core/errcode"},
+	"raftstore/vfs":             nil,
+	"core/record":               {"core/errcode"},
+	"core/api":                  {"core/errcode"},
+	"core/api/health":           {"core/api", "core/errcode"},
+	"core/record/recordjson":    {"core/errcode", "core/record"},
+	"core":                      {"core/errcode"},
+	"core/stream/account":       {"core/api", "wasm/pipeline"},
+	"core/stream/answers":       {"core/record", "wasm/abi", "wasm/pipeline"},
+	"core/stream/barrier":       {"core/errcode", "core/task/workers"},
+	"core/stream/copies":        {"core/api", "core/metadata/flow", "core/schema", "core/metadata", "wasm/abi"},
+	"core/stream/flows":         {"core/metadata/flow", "core/schema", "core/metadata"},
+	"core/record/hopcount":      {"core/record"},
+	"core/stream/linkquery":     {"core/metadata/flow"},
+	"core/stream/resume":        {"core/metadata", "core/record", "wasm/abi"},
+	"core/stream/shuffle":       {"core/schema", "core/metadata", "core/record"},
+	"core/stream/lookup":        with(leaves, "core/api", "core/metadata", "wasm/pipeline", "wasm/javascript"),
+	"core/guard/awsauth":        {},
+	"core/guard/outbound":       {"core/api", "core/errcode"},
+	"core/connect/sink":         with(leaves, "core/guard/admission", "core/api", "core/storage/partition", "core/record/recordjson", "wasm/pipeline"),
+	"core/connect/sink/iceberg": with(leaves, "core/api", "core/connect/sink", "core/storage/objectstore", "wasm/pipeline"),
+	"core/connect/webhook":      {"core/api", "core/errcode", "core/schema", "core/record"},
+	"core/guard/auth":           {"core/api", "core/errcode", "wasm/abi"},
+	"core/stream/builtin":       {"plugins"},
+	"core/schema/registry":      with(leaves, "core/guard/admission", "core/storage/statelog"),
+	"core/schema/serde":         with(leaves, "core/guard/admission", "wasm/pipeline"),
+	"core/schema/workmem":       {"core/guard/admission", "core/errcode"},
+	"core/schema":               {"core/guard/admission", "core/errcode"},
+	"core/stream/statestore":    {"core/errcode", "core/record", "wasm/state"},
+	"core/stream/streamtime":    {"core/record", "wasm/pipeline", "wasm/state"},
+	"core/cluster/witness":      {"raftstore/vfs"},
+	"core/storage/datadir":      {"raftstore/vfs", "raftstore/log"},
 
 	// The stores do not know each other; the group sees them through Raft's interfaces alone.
 	"raftstore":           nil,
@@ -102,46 +103,45 @@ var layers = map[string][]string{
 	"wasm/javascript": {"wasm/module"},
 	"wasm/wasmtest":   with(leaves, "wasm/abi"),
 
-	"core/immutable":  nil,
-	"core/metadata":   {"core/errcode", "core/flow", "core/immutable", "wasm/abi"}, // the rules for stages and names
-	"core/placement":  {"core/metadata"},
-	"core/replica":    with(leaves, "raftstore"),
-	"core/controller": with(leaves, "raftstore", "core/metadata", "core/placement", "core/replica"),
-	"core/partition":  with(leaves, "core/admission", "raftstore", "core/replica", "core/internal/tier"),
-	"core/rollout":    with(leaves, "wasm/pipeline"),
-	"core/transform":  with(leaves, "wasm", "core/metadata", "core/rollout"),
-	"core/derive":     with(leaves, "wasm", "core/metadata", "core/partition", "core/transform"),
-	"core/peerapi":    {"core/api", "core/errcode", "core/partition", "core/record"},
-	"core/statelog":   with(leaves, "core/partition", "core/replica"),
-	"core/txn":        with(leaves, "core/api", "core/statelog"),
+	"core/metadata/immutable":      nil,
+	"core/metadata":                {"core/errcode", "core/metadata/flow", "core/metadata/immutable", "wasm/abi"}, // the rules for stages and names
+	"core/cluster/placement":       {"core/metadata"},
+	"core/storage/replica":         with(leaves, "raftstore"),
+	"core/cluster/controller":      with(leaves, "raftstore", "core/metadata", "core/cluster/placement", "core/storage/replica"),
+	"core/storage/partition":       with(leaves, "core/guard/admission", "raftstore", "core/storage/replica", "core/storage/tier"),
+	"core/stream/rollout":          with(leaves, "wasm/pipeline"),
+	"core/stream/transform":        with(leaves, "wasm", "core/metadata", "core/stream/rollout"),
+	"core/stream/derive":           with(leaves, "wasm", "core/metadata", "core/storage/partition", "core/stream/transform"),
+	"core/broker/internal/peerapi": {"core/api", "core/errcode", "core/storage/partition", "core/record"},
+	"core/storage/statelog":        with(leaves, "core/storage/partition", "core/storage/replica"),
+	"core/consume/txn":             with(leaves, "core/api", "core/storage/statelog"),
 	// What consumer groups agree on, and who runs them.
-	"core/internal/coordination/classicgroup": {"core/immutable"},
-	"core/consumergroup":                      {"core/errcode", "core/immutable"},
-	"core/coordinator":                        with(leaves, "core/consumergroup", "core/statelog"),
-	"core/reassign":                           {"core/errcode", "core/metadata", "core/placement", "core/replica"},
-	"core/broker":                             with(belowBroker, "plugins", "core/health", "core/internal/link", "core/internal/objectstore", "core/internal/anchor"),
-	"core/httpapi":                            with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "core/dispatch", "core/queue", "plugins", "wasm/javascript"),
-	"core/telemetry":                          with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/transform", "core/derive", "core/broker", "core/httpapi"),
+	"core/consume/classicgroup": {"core/metadata/immutable"},
+	"core/consume/groupstate":   {"core/errcode", "core/metadata/immutable"},
+	"core/consume/groups":       with(leaves, "core/consume/groupstate", "core/storage/statelog"),
+	"core/cluster/reassign":     {"core/errcode", "core/metadata", "core/cluster/placement", "core/storage/replica"},
+	"core/broker":               with(belowBroker, "plugins", "core/api/health", "core/connect/link", "core/storage/objectstore", "core/storage/anchor"),
+	"core/server/httpapi":       with(leaves, "core/guard/admission", "core/api", "core/record/recordjson", "core/broker", "core/consume/queues", "core/consume/queuestate", "plugins", "wasm/javascript"),
+	"core/server/telemetry":     with(leaves, "core/guard/admission", "core/api", "raftstore", "wasm", "core/storage/datadir", "core/metadata/immutable", "core/metadata", "core/cluster/controller", "core/storage/partition", "core/stream/transform", "core/stream/derive", "core/broker", "core/server/httpapi"),
 
-	"core/internal/link": with(leaves,
-		"core/admission", "core/api", "core/consumergroup", "core/metadata", "core/partition",
+	"core/connect/link": with(leaves,
+		"core/guard/admission", "core/api", "core/consume/groupstate", "core/metadata", "core/storage/partition",
 	),
 
 	// Backup, restore and recovery write the stores of a stopped broker.
-	"core/internal/anchor":      {"raftstore/vfs"},
-	"core/internal/objectstore": {"raftstore/vfs"},
-	"core/internal/tier":        with(leaves, "raftstore/log", "core/internal/objectstore"),
-	"core/internal/offline": with(leaves,
-		"core/api", "raftstore", "wasm/store", "core/broker", "core/controller", "core/datadir", "core/derive",
-		"core/metadata", "core/partition", "core/placement", "core/witness", "core/internal/objectstore",
-		"core/internal/tier", "core/txn", "core/internal/anchor",
+	"core/storage/anchor":      {"raftstore/vfs"},
+	"core/storage/objectstore": {"raftstore/vfs"},
+	"core/storage/tier":        with(leaves, "raftstore/log", "core/storage/objectstore"),
+	"core/offline": with(leaves,
+		"core/api", "raftstore", "wasm/store", "core/broker", "core/cluster/controller", "core/storage/datadir", "core/stream/derive",
+		"core/metadata", "core/storage/partition", "core/cluster/placement", "core/cluster/witness", "core/storage/objectstore",
+		"core/storage/tier", "core/consume/txn", "core/storage/anchor",
 	),
-	"core/offline": {"core/datadir", "core/metadata", "raftstore/vfs", "core/internal/objectstore", "core/internal/offline"},
 
 	// The Kafka adapter calls only the facade.
-	"core/kafkaapi":                 with(leaves, "core/admission", "core/api", "core/broker"),
-	"core/kafkaapi/internal/groups": with(leaves, "core/broker", "core/consumergroup", "core/kafkaapi/internal/wire"),
-	"core/kafkaapi/internal/share":  with(leaves, "core/broker", "core/dispatch", "core/queue", "core/kafkaapi/internal/wire"),
+	"core/server/kafkaapi":                 with(leaves, "core/guard/admission", "core/api", "core/broker"),
+	"core/server/kafkaapi/internal/groups": with(leaves, "core/broker", "core/consume/groupstate", "core/server/kafkaapi/internal/wire"),
+	"core/server/kafkaapi/internal/share":  with(leaves, "core/broker", "core/consume/queues", "core/consume/queuestate", "core/server/kafkaapi/internal/wire"),
 
 	// The parts of the broker. None may import the facade, core/broker.
 	"core/broker/internal/lease":       {"core/errcode", "core/metadata"},
@@ -176,9 +176,9 @@ var layers = map[string][]string{
 	"core/broker/internal/sharegroups": brokerPart(
 		"request", "catalog", "produce", "coordination",
 	),
-	"core/broker/internal/backup":     with(brokerPart("catalog", "remote", "reconcile", "admin"), "core/internal/anchor"),
+	"core/broker/internal/backup":     with(brokerPart("catalog", "remote", "reconcile", "admin"), "core/storage/anchor"),
 	"core/broker/internal/tiering":    brokerPart("catalog"),
-	"core/broker/internal/custody":    with(brokerPart("remote", "disk", "reconcile", "tiering"), "core/internal/anchor"),
+	"core/broker/internal/custody":    with(brokerPart("remote", "disk", "reconcile", "tiering"), "core/storage/anchor"),
 	"core/broker/internal/authn":      brokerPart("request"),
 	"core/broker/internal/accounts":   brokerPart("shape", "request", "reconcile", "authn"),
 	"core/broker/internal/secrets":    brokerPart("remote", "reconcile"),
@@ -188,7 +188,7 @@ var layers = map[string][]string{
 	"core/broker/internal/deploy":     brokerPart("request", "remote", "reconcile", "fetch", "admin", "sinks", "derivestate"),
 	"core/broker/internal/sources":    brokerPart("produce", "connectors"),
 	"core/broker/internal/links": with(
-		brokerPart("catalog", "reconcile", "fetch", "position", "admin", "coordination", "kafkagroups", "connectors"), "core/internal/link",
+		brokerPart("catalog", "reconcile", "fetch", "position", "admin", "coordination", "kafkagroups", "connectors"), "core/connect/link",
 	),
 	"core/broker/internal/deadletter": brokerPart(
 		"request", "produce", "fetch",
@@ -201,8 +201,8 @@ var layers = map[string][]string{
 	),
 
 	// The state of work queues, and who runs them.
-	"core/queue":    {"core/errcode"},
-	"core/dispatch": with(leaves, "core/admission", "core/queue", "core/statelog"),
+	"core/consume/queuestate": {"core/errcode"},
+	"core/consume/queues":     with(leaves, "core/guard/admission", "core/consume/queuestate", "core/storage/statelog"),
 
 	// What others build on must not drag the broker in.
 	"sdk":             nil,
@@ -223,25 +223,25 @@ var layers = map[string][]string{
 }
 
 // kits help tests; nothing that is shipped imports them.
-var kits = []string{"core/broker/internal/brokertest", "core/httpapi/apitest", "core/kafkaapi/internal/kafkatest", "core/record/recordtest", "core/replica/replicatest", "core/statelog/statelogtest", "raftstore/internal/wakeups", "raftstore/peer/peertest", "raftstore/vfs/vfstest", "sdk/conformance", "sdk/go/wasmilltest", "wasm/wasmtest"}
+var kits = []string{"core/broker/internal/brokertest", "core/server/httpapi/apitest", "core/server/kafkaapi/internal/kafkatest", "core/record/recordtest", "core/storage/replica/replicatest", "core/storage/statelog/statelogtest", "raftstore/internal/wakeups", "raftstore/peer/peertest", "raftstore/vfs/vfstest", "sdk/conformance", "sdk/go/wasmilltest", "wasm/wasmtest"}
 
 // inTests is what the tests of a layer may import besides what the layer itself can reach: guests are
 // tried out in the engine that will run them, and groups run over the stores.
 var inTests = map[string][]string{
-	"sdk":             {"sdk", "wasm", "core/record"},
-	"plugins":         {"sdk", "wasm", "core/record"},
-	"wasm/javascript": {"wasm/validate"},
-	"raftstore/group": {"raftstore"},
-	"sdk/client/go":   {"core/httpapi", "core/broker"}, // the examples' server
-	"core/transform":  {"core/admission", "plugins"},   // the memory that the broker gives it; the real plugins
+	"sdk":                   {"sdk", "wasm", "core/record"},
+	"plugins":               {"sdk", "wasm", "core/record"},
+	"wasm/javascript":       {"wasm/validate"},
+	"raftstore/group":       {"raftstore"},
+	"sdk/client/go":         {"core/server/httpapi", "core/broker"}, // the examples' server
+	"core/stream/transform": {"core/guard/admission", "plugins"},    // the memory that the broker gives it; the real plugins
 
-	"core/internal/lookup": {"core/admission"},                        // likewise
-	"core/derive":          {"core/admission", "core/api", "plugins"}, // windows are tested with the real plugins
-	"raftstore/log":        {"raftstore/internal/wakeups"},
-	"raftstore/vfs":        {"raftstore/internal/wakeups"},
+	"core/stream/lookup": {"core/guard/admission"},                        // likewise
+	"core/stream/derive": {"core/guard/admission", "core/api", "plugins"}, // windows are tested with the real plugins
+	"raftstore/log":      {"raftstore/internal/wakeups"},
+	"raftstore/vfs":      {"raftstore/internal/wakeups"},
 
-	"core/broker/internal":         append(reachable(layers, "core/broker"), "plugins"), // they start a real broker
-	"core/internal/offline/backup": {"core/httpapi", "sdk/client/go"},
+	"core/broker/internal": append(reachable(layers, "core/broker"), "plugins"), // they start a real broker
+	"core/offline/backup":  {"core/server/httpapi", "sdk/client/go"},
 }
 
 func with(base []string, more ...string) []string { return append(slices.Clone(base), more...) }
@@ -300,7 +300,9 @@ func importFaults(table map[string][]string, sources []source) []string {
 				allowed = with(allowed, inTests[root]...)
 			}
 		}
-		allowed = with(allowed, sharedInCore...)
+		if within(s.dir(), "core") {
+			allowed = with(allowed, sharedInCore...)
+		}
 		for _, spec := range s.file.Imports {
 			imported, err := strconv.Unquote(spec.Path.Value)
 			if err != nil || !within(imported, module) {
@@ -350,30 +352,30 @@ func TestWrongImportsAreFound(t *testing.T) {
 		return text
 	}
 	faults := importFaults(layers, example(t, map[string]string{
-		"core/record/good.go":        file("record", "core/errcode"),
-		"core/record/bad.go":         file("record", "raftstore"),
-		"core/partition/bad.go":      file("partition", "core/broker"),
-		"core/partition/bad_test.go": file("partition", "core/httpapi"),
-		"core/broker/good_test.go":   file("broker", "wasm/abi", "raftstore/vfs/vfstest"),
-		"core/broker/kit.go":         file("broker", "raftstore/vfs/vfstest"),
-		"plugins/x/bad.go":           file("main", "core/errcode"),
-		"sdk/client/go/bad.go":       file("client", "core/broker"),
-		"sdk/client/go/worse.go":     file("client", "core/metadata"),
-		"core/httpapi/bad.go":        file("httpapi", "core/metadata"),
-		"core/httpapi/good.go":       file("httpapi", "core/api", "core/recordjson"),
-		"core/new/unknown.go":        file("new"),
-		"tests/demo/main.go":         file("main", "core/httpapi", "cmd/wasmill"),
+		"core/record/good.go":                file("record", "core/errcode"),
+		"core/record/bad.go":                 file("record", "raftstore"),
+		"core/storage/partition/bad.go":      file("partition", "core/broker"),
+		"core/storage/partition/bad_test.go": file("partition", "core/server/httpapi"),
+		"core/broker/good_test.go":           file("broker", "wasm/abi", "raftstore/vfs/vfstest"),
+		"core/broker/kit.go":                 file("broker", "raftstore/vfs/vfstest"),
+		"plugins/x/bad.go":                   file("main", "core/errcode"),
+		"sdk/client/go/bad.go":               file("client", "core/broker"),
+		"sdk/client/go/worse.go":             file("client", "core/metadata"),
+		"core/server/httpapi/bad.go":         file("httpapi", "core/metadata"),
+		"core/server/httpapi/good.go":        file("httpapi", "core/api", "core/record/recordjson"),
+		"new/unknown.go":                     file("new"),
+		"tests/demo/main.go":                 file("main", "core/server/httpapi", "cmd/wasmill"),
 	}))
 	expectFaults(t, faults,
 		"core/record/bad.go:2: core/record must not import raftstore",
-		"core/partition/bad.go:2: core/partition must not import core/broker",
-		"core/partition/bad_test.go:2: core/partition must not import core/httpapi",
+		"core/storage/partition/bad.go:2: core/storage/partition must not import core/broker",
+		"core/storage/partition/bad_test.go:2: core/storage/partition must not import core/server/httpapi",
 		"core/broker/kit.go:2: raftstore/vfs/vfstest is for tests alone",
 		"plugins/x/bad.go:2: plugins must not import core/errcode",
 		"sdk/client/go/bad.go:2: sdk/client/go must not import core/broker",
 		"sdk/client/go/worse.go:2: sdk/client/go must not import core/metadata",
-		"core/httpapi/bad.go:2: core/httpapi must not import core/metadata",
-		"core/new/unknown.go: package core/new is in no layer",
+		"core/server/httpapi/bad.go:2: core/server/httpapi must not import core/metadata",
+		"new/unknown.go: package new is in no layer",
 	)
 	if got := layerFaults(map[string][]string{"a": {"b"}, "b": {"c"}, "c": {"a"}}); len(got) != 3 {
 		t.Errorf("a ring of layers has faults %q", got)

@@ -13,8 +13,8 @@ var httpAdvice = regexp.MustCompile(`/v1/|\?\w+=|\b(GET|POST|PUT|PATCH|DELETE|If
 // httpAware may name HTTP: the listener, its telemetry, the table that documents each error with its status,
 // webhooks in both directions, and the clients of a remote schema registry and of Iceberg catalogs.
 var httpAware = []string{
-	"core/httpapi", "core/telemetry", "core/errcode/codes.go", "core/api/sink.go", "core/api/source.go", "core/internal/webhook",
-	"core/internal/link/registry.go", "core/internal/sink/httpsink", "core/internal/sink/iceberg",
+	"core/server/httpapi", "core/server/telemetry", "core/errcode/codes.go", "core/api/sink.go", "core/api/source.go", "core/connect/webhook",
+	"core/connect/link/registry.go", "core/connect/sink/httpsink", "core/connect/sink/iceberg",
 }
 
 // adviceFaults lists the string literals below the listeners that would mislead the clients of another protocol.
@@ -40,10 +40,10 @@ func TestCoreErrorsHaveNoHTTPAdvice(t *testing.T) {
 
 func TestHTTPAdviceIsFound(t *testing.T) {
 	expectFaults(t, adviceFaults(example(t, map[string]string{
-		"core/txn/route.go":    `package p; const a = "see /v1/topics"`,
-		"core/txn/query.go":    `package p; const a = "add ?producer=none"`,
-		"wasm/method.go":       `package p; const a = "use PATCH"`,
-		"core/txn/comment.go":  `package p // POST /v1/topics`,
-		"core/httpapi/good.go": `package p; const a = "POST /v1/topics"`,
-	})), "core/txn/route.go:1: HTTP advice", "core/txn/query.go:1: HTTP advice", "wasm/method.go:1: HTTP advice")
+		"core/consume/txn/route.go":   `package p; const a = "see /v1/topics"`,
+		"core/consume/txn/query.go":   `package p; const a = "add ?producer=none"`,
+		"wasm/method.go":              `package p; const a = "use PATCH"`,
+		"core/consume/txn/comment.go": `package p // POST /v1/topics`,
+		"core/server/httpapi/good.go": `package p; const a = "POST /v1/topics"`,
+	})), "core/consume/txn/route.go:1: HTTP advice", "core/consume/txn/query.go:1: HTTP advice", "wasm/method.go:1: HTTP advice")
 }

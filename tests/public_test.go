@@ -12,14 +12,9 @@ import (
 var userPackages = strings.Fields(`
 	sdk/client/go sdk/go sdk/go/jsonscan sdk/go/timezone sdk/go/wasmilltest core/api core/errcode core/record`)
 
-// serverPackages are importable parts of the server and of its tools. Their names may change.
+// serverPackages are importable parts of the server and of its tools. Their names may change. The same holds for the
+// packages of core other than userPackages; TestCoreIsLaidOutBySubject says where they belong.
 var serverPackages = strings.Fields(`
-	core/admission core/api/settings core/broker core/consumergroup core/controller core/coordinator core/datadir
-	core/derive core/dispatch core/flow core/health core/httpapi core/httpapi/apitest core/immutable core/kafkaapi core/metadata
-	core/offline core/partition core/peerapi core/placement core/queue core/reassign core/record/recordtest core/recordjson
-	core/replica core/replica/replicatest core/rollout core/schema core/statelog core/statelog/statelogtest
-	core/telemetry core/transform core/txn core/witness core/witness/witnesstest
-
 	raftstore raftstore/boltlog raftstore/group raftstore/log raftstore/peer raftstore/peer/peertest
 	raftstore/snapshot raftstore/stable raftstore/transport raftstore/vfs raftstore/vfs/vfstest
 
@@ -39,7 +34,7 @@ func publicFaults(sources []source, known []string) []string {
 	}
 	var faults []string
 	for _, dir := range slices.Sorted(maps.Keys(public)) {
-		if !slices.Contains(known, dir) {
+		if !slices.Contains(known, dir) && !within(dir, "core") {
 			faults = append(faults, fmt.Sprintf("%s is a new public package: move it under internal unless users need it", dir))
 		}
 	}
@@ -59,11 +54,11 @@ func TestNoNewPublicPackages(t *testing.T) {
 
 func TestNewPublicPackagesAreFound(t *testing.T) {
 	faults := publicFaults(example(t, map[string]string{
-		"core/known/a.go":        "package known\n",
-		"core/added/a.go":        "package added\n",
-		"core/internal/new/a.go": "package new\n",
+		"wasm/known/a.go":        "package known\n",
+		"wasm/added/a.go":        "package added\n",
+		"wasm/internal/new/a.go": "package new\n",
 		"cmd/tool/main.go":       "package main\n",
 		"tests/suite/a_test.go":  "package suite\n",
-	}), []string{"core/known", "core/removed"})
-	expectFaults(t, faults, "core/added is a new public package", "core/removed is listed")
+	}), []string{"wasm/known", "wasm/removed"})
+	expectFaults(t, faults, "wasm/added is a new public package", "wasm/removed is listed")
 }

@@ -24,10 +24,10 @@ const (
 
 // manyParameters are the functions that have more parameters. The list may only get shorter.
 var manyParameters = []string{
-	"raftstore/snapshot/sink.go Create", // an interface of Raft's
-	"core/replica/snapshots.go Create",  // the same interface
-	"core/replica/install.go Create",    // the same interface
-	"wasm/abi/decode.go Decode",         // called for every batch: a struct for it would be made each time
+	"raftstore/snapshot/sink.go Create",        // an interface of Raft's
+	"core/storage/replica/snapshots.go Create", // the same interface
+	"core/storage/replica/install.go Create",   // the same interface
+	"wasm/abi/decode.go Decode",                // called for every batch: a struct for it would be made each time
 }
 
 // emptyNames say nothing about what a package is for.

@@ -58,9 +58,9 @@ func TestNoGatesBelowTheFloor(t *testing.T) {
 
 func TestGatesAreFound(t *testing.T) {
 	expectFaults(t, versionFaults(example(t, map[string]string{
-		"core/metadata/agreed.go": "package metadata\nconst (\nKnownVersion = FlowVersion\nFlowVersion = 15\n)",
-		"core/controller/a.go":    "package controller\nvar a = image.AgreedVersion() < metadata.KnownVersion",
-		"core/controller/b.go":    "package controller\nvar b = broker.Knows < metadata.FlowVersion",
-		"core/derive/c.go":        "package derive\nvar c = image.Upgraded() || image.AgreedVersion() > 9",
+		"core/metadata/agreed.go":      "package metadata\nconst (\nKnownVersion = FlowVersion\nFlowVersion = 15\n)",
+		"core/cluster/controller/a.go": "package controller\nvar a = image.AgreedVersion() < metadata.KnownVersion",
+		"core/cluster/controller/b.go": "package controller\nvar b = broker.Knows < metadata.FlowVersion",
+		"core/stream/derive/c.go":      "package derive\nvar c = image.Upgraded() || image.AgreedVersion() > 9",
 	})), "b.go:2: FlowVersion", "c.go:2: AgreedVersion")
 }

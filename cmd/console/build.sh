@@ -1,13 +1,13 @@
 #!/bin/sh
 # Builds and tests the web console. Needs Node.js 20.19 or later.
 #
-#     build.sh          rebuilds dist and console.lock in core/internal/console
+#     build.sh          rebuilds dist and console.lock in core/server/console
 #     build.sh lint     checks types, lint and formatting
 #     build.sh test     checks that dist is reproducible, then runs the browser tests;
 #                       WASMILL names the broker's binary and CHROMIUM the browser's
 set -eu
 cd "$(dirname "$0")"
-embedded=../../core/internal/console
+embedded=../../core/server/console
 
 if ! cmp -s package-lock.json node_modules/.installed; then
     npm ci --ignore-scripts --loglevel=error

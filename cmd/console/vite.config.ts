@@ -10,7 +10,7 @@ export default defineConfig({
     alias: { "@wasmill/client": fileURLToPath(new URL("../../sdk/client/ts/src/index.ts", import.meta.url)) },
   },
   build: {
-    outDir: "../../core/internal/console/dist",
+    outDir: "../../core/server/console/dist",
     emptyOutDir: true,
     assetsInlineLimit: 0, // the content security policy allows no data: URLs
     modulePreload: { polyfill: false },

@@ -15,9 +15,9 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/config"
 	"github.com/wasmill/wasmill/core/broker"
-	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/storage/datadir"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/config"
 	"github.com/wasmill/wasmill/core/broker"
-	"github.com/wasmill/wasmill/core/kafkaapi"
+	"github.com/wasmill/wasmill/core/server/kafkaapi"
 )
 
 // kafkaListeners are the broker's ports for Kafka clients. One server serves them all, so they share its limits.

@@ -11,7 +11,7 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/config"
-	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/guard/admission"
 	"github.com/wasmill/wasmill/wasm/compile"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/guard/admission"
 )
 
 func shareText(c admission.Consumer) string {

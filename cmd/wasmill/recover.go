@@ -17,8 +17,8 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/config"
 	"github.com/wasmill/wasmill/core/broker"
-	"github.com/wasmill/wasmill/core/datadir"
-	"github.com/wasmill/wasmill/core/offline"
+	"github.com/wasmill/wasmill/core/offline/recovery"
+	"github.com/wasmill/wasmill/core/storage/datadir"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
@@ -27,7 +27,7 @@ const recoveringHeader = "Wasmill-Recovering"
 
 func recoverCommand(s cli.Streams) *cobra.Command {
 	var file string
-	var request offline.RecoveryRequest
+	var request recovery.Request
 	cmd := &cobra.Command{
 		Use:   "recover --lost ID,...",
 		Short: "Continue a cluster that has lost a majority, with the surviving brokers",
@@ -50,7 +50,7 @@ An interrupted recovery is finished by repeating the command, or by starting the
 				return exit.UsageError(fmt.Errorf("invalid configuration: %w", err),
 					"Run 'wasmill serve --help' for the settings.")
 			}
-			if len(request.Lost) == 0 && !request.RecreateEmpty && !offline.RecoveryPending(vfs.OS(), datadir.At(cfg.Data)) {
+			if len(request.Lost) == 0 && !request.RecreateEmpty && !recovery.Pending(vfs.OS(), datadir.At(cfg.Data)) {
 				return exit.UsageError(errors.New("--lost is required"),
 					"Run 'wasmill recover --help' for the procedure.")
 			}
@@ -74,9 +74,9 @@ func hideUnlessAddress(f *pflag.Flag) {
 	f.Hidden = !slices.Contains(shown, f.Name)
 }
 
-func runRecovery(ctx context.Context, cfg config.Config, request offline.RecoveryRequest, s cli.Streams) (err error) {
+func runRecovery(ctx context.Context, cfg config.Config, request recovery.Request, s cli.Streams) (err error) {
 	dir := datadir.At(cfg.Data)
-	if _, err := os.Stat(dir.Metadata()); err != nil && !offline.RecoveryPending(vfs.OS(), dir) {
+	if _, err := os.Stat(dir.Metadata()); err != nil && !recovery.Pending(vfs.OS(), dir) {
 		return exit.Hinted(fmt.Errorf("%s is not the data directory of a broker: %w", cfg.Data, err),
 			"Specify one with --data.")
 	}
@@ -124,27 +124,27 @@ const outdatedAdvice = "the data directories were copied at different times, and
 // It then removes the secrets from the plan of the last recovery.
 func (r recoverer) finishPending(ctx context.Context, outdated bool) error {
 	defer func() {
-		if err := offline.TrimRecoveryPlan(vfs.OS(), datadir.At(r.cfg.Data)); err != nil {
+		if err := recovery.TrimPlan(vfs.OS(), datadir.At(r.cfg.Data)); err != nil {
 			r.security.logger.Warn("recovered.json may contain secrets and cannot be rewritten; delete it", "error", err)
 		}
 	}()
 	if outdated {
 		r.security.logger.Warn(outdatedAdvice)
-	} else if !offline.RecoveryPending(vfs.OS(), datadir.At(r.cfg.Data)) {
+	} else if !recovery.Pending(vfs.OS(), datadir.At(r.cfg.Data)) {
 		return nil
 	}
 	var report strings.Builder
-	err := r.run(ctx, offline.RecoveryRequest{Outdated: outdated}, &report)
+	err := r.run(ctx, recovery.Request{Outdated: outdated}, &report)
 	for line := range strings.Lines(report.String()) {
 		r.security.logger.Warn("recovery", "report", strings.TrimSpace(line))
 	}
-	if errors.Is(err, offline.ErrStandalone) {
+	if errors.Is(err, recovery.ErrStandalone) {
 		return nil
 	}
 	return err
 }
 
-func (r recoverer) run(ctx context.Context, request offline.RecoveryRequest, report io.Writer) (err error) {
+func (r recoverer) run(ctx context.Context, request recovery.Request, report io.Writer) (err error) {
 	dir, err := datadir.Open(vfs.OS(), r.cfg.Data, version, r.cfg.BrokerID)
 	if err != nil {
 		return err
@@ -169,7 +169,7 @@ func (r recoverer) run(ctx context.Context, request offline.RecoveryRequest, rep
 		waiting.reason = outdatedAdvice
 	}
 	defer waiting.open(r.http, r.security.certificates.HTTP())()
-	o := offline.RecoveryOptions{
+	o := recovery.Options{
 		Request: request, FS: vfs.OS(), Dir: dir, Peer: r.peers, Advertise: r.cfg.Advertise,
 		IsEmpty: func(ctx context.Context, url string) bool { return probe(ctx, r.security, url).joining() != "" },
 		Report:  report, Logger: r.security.logger,
@@ -177,11 +177,11 @@ func (r recoverer) run(ctx context.Context, request offline.RecoveryRequest, rep
 	if len(r.cfg.Seeds()) > 0 {
 		o.Discover = r.discover
 	}
-	switch err = offline.Recover(ctx, o); {
-	case errors.Is(err, offline.ErrReachable):
+	switch err = recovery.Run(ctx, o); {
+	case errors.Is(err, recovery.ErrReachable):
 		return exit.Hinted(err,
 			"Stop that broker. If its data is intact, leave it out of --lost and run the recovery on it too.")
-	case errors.Is(err, offline.ErrNoReplica):
+	case errors.Is(err, recovery.ErrNoReplica):
 		return exit.Hinted(err,
 			"To give up their records, run 'wasmill recover' with --recreate-empty on every survivor.")
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/oidc"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/tlsfiles"
 	"github.com/wasmill/wasmill/core/broker"
-	"github.com/wasmill/wasmill/core/httpapi"
-	"github.com/wasmill/wasmill/core/kafkaapi"
+	"github.com/wasmill/wasmill/core/server/httpapi"
+	"github.com/wasmill/wasmill/core/server/kafkaapi"
 )
 
 // security holds the certificates, keys and tokens that the configuration refers to.

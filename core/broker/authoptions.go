@@ -2,7 +2,7 @@ package broker
 
 import (
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 )
 
 // AuthMode says whether a broker authenticates and authorizes requests.

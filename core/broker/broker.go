@@ -14,7 +14,6 @@ import (
 	"go.opentelemetry.io/otel/trace"
 	"go.opentelemetry.io/otel/trace/noop"
 
-	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/backup"
@@ -32,10 +31,11 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/sinks"
 	"github.com/wasmill/wasmill/core/broker/internal/sources"
 	"github.com/wasmill/wasmill/core/broker/internal/tables"
-	"github.com/wasmill/wasmill/core/controller"
-	"github.com/wasmill/wasmill/core/datadir"
-	"github.com/wasmill/wasmill/core/internal/schema/serde"
-	"github.com/wasmill/wasmill/core/internal/tier"
+	"github.com/wasmill/wasmill/core/cluster/controller"
+	"github.com/wasmill/wasmill/core/guard/admission"
+	"github.com/wasmill/wasmill/core/schema/serde"
+	"github.com/wasmill/wasmill/core/storage/datadir"
+	"github.com/wasmill/wasmill/core/storage/tier"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 	"github.com/wasmill/wasmill/wasm/engine"
 )

@@ -7,7 +7,6 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/accounts"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
@@ -32,16 +31,17 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/sharegroups"
 	"github.com/wasmill/wasmill/core/broker/internal/sinks"
 	"github.com/wasmill/wasmill/core/broker/internal/tables"
-	"github.com/wasmill/wasmill/core/controller"
-	"github.com/wasmill/wasmill/core/derive"
-	"github.com/wasmill/wasmill/core/dispatch"
-	"github.com/wasmill/wasmill/core/internal/coordination/statebudget"
-	"github.com/wasmill/wasmill/core/internal/lookup"
-	"github.com/wasmill/wasmill/core/internal/schema/serde"
+	"github.com/wasmill/wasmill/core/cluster/controller"
+	"github.com/wasmill/wasmill/core/cluster/reassign"
+	"github.com/wasmill/wasmill/core/consume/queues"
+	"github.com/wasmill/wasmill/core/consume/statebudget"
+	"github.com/wasmill/wasmill/core/guard/admission"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/reassign"
 	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/schema/serde"
+	"github.com/wasmill/wasmill/core/stream/derive"
+	"github.com/wasmill/wasmill/core/stream/lookup"
+	"github.com/wasmill/wasmill/core/stream/transform"
 	"github.com/wasmill/wasmill/raftstore/log"
 )
 
@@ -168,7 +168,7 @@ func (a *assembly) composeMaintenance() {
 	o := a.opts
 	readers := &maintenance.Readers{
 		Catalog: a.catalog, Image: a.meta.Image, Every: o.MaintainEvery, Logger: a.logger,
-		Queues: func(ctx context.Context) ([]dispatch.View, error) { return a.queues.Views(ctx) }, // a.queues is set later
+		Queues: func(ctx context.Context) ([]queues.View, error) { return a.queues.Views(ctx) }, // a.queues is set later
 	}
 	a.compaction = maintenance.NewCompaction(&maintenance.Compaction{
 		Catalog: a.catalog, TableBytes: o.CompactTableBytes, Rate: o.CompactRate,

@@ -8,9 +8,9 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
-	"github.com/wasmill/wasmill/core/internal/awsauth"
-	"github.com/wasmill/wasmill/core/internal/outbound"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
+	"github.com/wasmill/wasmill/core/guard/awsauth"
+	"github.com/wasmill/wasmill/core/guard/outbound"
 )
 
 // CheckAllowAWSIdentity validates Options.AllowAWSIdentity.

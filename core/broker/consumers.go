@@ -7,10 +7,10 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
-	"github.com/wasmill/wasmill/core/dispatch"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
-	"github.com/wasmill/wasmill/core/internal/security/quota"
-	"github.com/wasmill/wasmill/core/queue"
+	"github.com/wasmill/wasmill/core/consume/queues"
+	"github.com/wasmill/wasmill/core/consume/queuestate"
+	"github.com/wasmill/wasmill/core/guard/auth"
+	"github.com/wasmill/wasmill/core/guard/quota"
 )
 
 // JoinGroup makes a consumer a member of a group. start is where the group begins in topics that it has not read yet.
@@ -102,11 +102,11 @@ func (b *Broker) FetchGroup(ctx context.Context, f GroupFetch) (*GroupFetched, e
 }
 
 // Receive leases records of a work queue, and waits for the first. A wait that ctx ends returns none.
-func (b *Broker) Receive(ctx context.Context, name string, want dispatch.Want) (*dispatch.Received, error) {
+func (b *Broker) Receive(ctx context.Context, name string, want queues.Want) (*queues.Received, error) {
 	check := func() error { return b.guard.Allow(ctx, auth.Read, auth.Queue.Named(name)) }
-	got, err := access.Watched(ctx, b.guard, check, func(ctx context.Context) (*dispatch.Received, error) {
+	got, err := access.Watched(ctx, b.guard, check, func(ctx context.Context) (*queues.Received, error) {
 		return b.queues.Receive(ctx, name, want)
-	}, func(got *dispatch.Received) {
+	}, func(got *queues.Received) {
 		if len(got.Records) > 0 {
 			b.queues.UndoReceive(ctx, name, got)
 		}
@@ -120,7 +120,7 @@ func (b *Broker) Receive(ctx context.Context, name string, want dispatch.Want) (
 
 // UndoReceive gives back what Receive has returned and no consumer has seen, without counting the delivery. If that fails, the
 // records come again when their leases end.
-func (b *Broker) UndoReceive(ctx context.Context, name string, got *dispatch.Received) {
+func (b *Broker) UndoReceive(ctx context.Context, name string, got *queues.Received) {
 	if b.guard.Allow(ctx, auth.Read, auth.Queue.Named(name)) == nil {
 		b.queues.UndoReceive(ctx, name, got)
 	}
@@ -128,7 +128,7 @@ func (b *Broker) UndoReceive(ctx context.Context, name string, got *dispatch.Rec
 
 // Settle acknowledges, gives back or rejects received records, or extends their leases. INVALID_RECORD_STATE lists the receipts
 // that are no longer valid; the others have taken effect.
-func (b *Broker) Settle(ctx context.Context, name string, action queue.Action, s api.QueueSettle) error {
+func (b *Broker) Settle(ctx context.Context, name string, action queuestate.Action, s api.QueueSettle) error {
 	if err := b.guard.Allow(ctx, auth.Read, auth.Queue.Named(name)); err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ func (b *Broker) Settle(ctx context.Context, name string, action queue.Action, s
 
 type expectedQueueKey struct{}
 
-// ExpectQueue returns a context in which PutQueue requires settings with a dispatch.SettingsVersion. 0 requires that the
+// ExpectQueue returns a context in which PutQueue requires settings with a queues.SettingsVersion. 0 requires that the
 // queue does not exist, and nil nothing.
 func ExpectQueue(ctx context.Context, version *uint64) context.Context {
 	return context.WithValue(ctx, expectedQueueKey{}, version)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
-	"github.com/wasmill/wasmill/core/internal/schema/registry"
+	"github.com/wasmill/wasmill/core/schema/registry"
 )
 
 // Decode converts values in the registry's wire format to JSON. A schema that the caller may not read is reported as

@@ -7,7 +7,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/schema/registry"
+	"github.com/wasmill/wasmill/core/schema/registry"
 )
 
 // Encode converts JSON to the registry's wire format, with the latest schema of a subject that the caller may read.

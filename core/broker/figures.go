@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/internal/transforms/account"
-	"github.com/wasmill/wasmill/core/rollout"
+	"github.com/wasmill/wasmill/core/stream/account"
+	"github.com/wasmill/wasmill/core/stream/rollout"
 )
 
 // figures are the methods of Broker that feed the metrics. They have no caller and are not authorized, so a listener

@@ -6,13 +6,13 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/schema"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
-	"github.com/wasmill/wasmill/core/internal/transforms/copies"
-	"github.com/wasmill/wasmill/core/internal/transforms/flows"
+	"github.com/wasmill/wasmill/core/guard/auth"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/metadata/flow"
+	"github.com/wasmill/wasmill/core/schema"
+	"github.com/wasmill/wasmill/core/stream/copies"
+	"github.com/wasmill/wasmill/core/stream/flows"
+	"github.com/wasmill/wasmill/core/stream/transform"
 )
 
 // Flow returns the resources that the caller may describe, and the edges between them.

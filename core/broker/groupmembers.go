@@ -5,9 +5,9 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/kafkagroups"
-	"github.com/wasmill/wasmill/core/coordinator"
-	"github.com/wasmill/wasmill/core/internal/coordination/classicgroup"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/consume/classicgroup"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/guard/auth"
 )
 
 // The messages of members.
@@ -21,7 +21,7 @@ type (
 	// ClassicSynced answers a ClassicSync.
 	ClassicSynced = classicgroup.Synced
 	// MemberBeat is the heartbeat of a member to which the coordinator assigns.
-	MemberBeat = coordinator.Beat
+	MemberBeat = groups.Beat
 )
 
 // Join enters a classic group and waits for its next generation. With handshake, a new dynamic member only gets its id,

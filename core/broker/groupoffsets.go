@@ -5,7 +5,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/kafkagroups"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 )
 
 // OffsetCommit sets offsets of a group. A client that is no member can do so while the group is empty.

@@ -6,28 +6,28 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/kafkagroups"
-	"github.com/wasmill/wasmill/core/consumergroup"
-	"github.com/wasmill/wasmill/core/coordinator"
-	"github.com/wasmill/wasmill/core/internal/coordination/classicgroup"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/consume/classicgroup"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/groupstate"
+	"github.com/wasmill/wasmill/core/guard/auth"
 )
 
 // The types of a GroupService.
 type (
 	// GroupPartition is a partition of a topic or a view.
-	GroupPartition = consumergroup.Partition
+	GroupPartition = groupstate.Partition
 	// GroupOffset is a position in a partition.
-	GroupOffset = consumergroup.Offset
+	GroupOffset = groupstate.Offset
 	// OffsetDetail is stored with a GroupOffset.
-	OffsetDetail = consumergroup.Detail
+	OffsetDetail = groupstate.Detail
 	// GroupMember identifies the sender of a request.
 	GroupMember = classicgroup.Caller
 	// GroupRefusal is an error that has no errcode.Code.
 	GroupRefusal = classicgroup.Refusal
 	// GroupView describes a group.
-	GroupView = coordinator.View
+	GroupView = groups.View
 	// MemberView describes a member.
-	MemberView = coordinator.MemberView
+	MemberView = groups.MemberView
 )
 
 // GroupService is the part of the facade for consumers that fetch from partitions themselves and use a group only for
@@ -97,7 +97,7 @@ func (g *GroupService) Describe(ctx context.Context, name string) (*GroupDescrip
 // redact replaces the parts of m that it changes, because the coordinator shares them.
 func (g *GroupService) redact(ctx context.Context, m *MemberView) {
 	m.Topics = g.b.readers.Permitted(ctx, auth.Describe, m.Topics)
-	m.Claims = slices.DeleteFunc(slices.Clone(m.Claims), func(c consumergroup.Claim) bool {
+	m.Claims = slices.DeleteFunc(slices.Clone(m.Claims), func(c groupstate.Claim) bool {
 		return !g.b.readers.PermitsSource(ctx, auth.Describe, c.Topic)
 	})
 	if m.Kafka != nil {

@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"github.com/wasmill/wasmill/core/broker/internal/access"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 

@@ -4,7 +4,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/cluster"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
-	"github.com/wasmill/wasmill/core/reassign"
+	"github.com/wasmill/wasmill/core/cluster/reassign"
 )
 
 // composeHealing connects the parts that keep up replication when disks and brokers fail.

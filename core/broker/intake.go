@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/intake"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 )
 
 // NoteRefusedWrite reports the error of a write whose body could not be read. It ignores a caller that may not write to the topic.

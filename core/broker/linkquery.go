@@ -8,13 +8,13 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/links"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
-	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
-	"github.com/wasmill/wasmill/core/internal/transforms/flows"
-	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
+	"github.com/wasmill/wasmill/core/guard/auth"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/metadata/flow"
+	"github.com/wasmill/wasmill/core/storage/partition"
+	"github.com/wasmill/wasmill/core/stream/flows"
+	"github.com/wasmill/wasmill/core/stream/linkquery"
+	"github.com/wasmill/wasmill/core/stream/transform"
 )
 
 // linkQueryWait bounds the answer to a link's question.

@@ -7,8 +7,8 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/broker/internal/kafkagroups"
 	"github.com/wasmill/wasmill/core/broker/internal/links"
-	"github.com/wasmill/wasmill/core/internal/link"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/connect/link"
+	"github.com/wasmill/wasmill/core/guard/auth"
 )
 
 func (a *assembly) composeLinks() {

@@ -7,13 +7,13 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/cluster"
 	"github.com/wasmill/wasmill/core/broker/internal/custody"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/cluster/witness"
+	"github.com/wasmill/wasmill/core/guard/auth"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/witness"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
-// ErrCopiedApart is an ErrStale after which the broker should wait for a joint recovery; see offline.RecoveryRequest.
+// ErrCopiedApart is an ErrStale after which the broker should wait for a joint recovery; see recovery.Request.
 var ErrCopiedApart = witness.ErrCopiedApart
 
 // Finalize raises the format version to that of this release, after which no broker can be downgraded.

@@ -6,10 +6,10 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
-	"github.com/wasmill/wasmill/core/internal/security/quota"
-	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/guard/auth"
+	"github.com/wasmill/wasmill/core/guard/quota"
+	"github.com/wasmill/wasmill/core/storage/partition"
+	"github.com/wasmill/wasmill/core/stream/transform"
 )
 
 // The requests and results of Partitions.

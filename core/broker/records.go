@@ -6,8 +6,8 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
-	"github.com/wasmill/wasmill/core/internal/security/quota"
+	"github.com/wasmill/wasmill/core/guard/auth"
+	"github.com/wasmill/wasmill/core/guard/quota"
 	"github.com/wasmill/wasmill/core/record"
 )
 

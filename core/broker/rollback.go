@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 )
 
 // RollbackTarget describes what Broker.RollbackPipeline would activate for a version, and changes nothing.

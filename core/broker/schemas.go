@@ -9,10 +9,10 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/schema"
-	"github.com/wasmill/wasmill/core/internal/schema/registry"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/schema"
+	"github.com/wasmill/wasmill/core/schema/registry"
 )
 
 // Schemas is the part of the facade for the schema registry. It is safe for concurrent use.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/authn"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 )
 
 // SCRAMExchange is the server side of one SCRAM login.

@@ -3,7 +3,7 @@ package broker
 import (
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/secrets"
-	"github.com/wasmill/wasmill/core/internal/security/secretkey"
+	"github.com/wasmill/wasmill/core/guard/secretkey"
 )
 
 // SecretKeys are the keys that encrypt secrets in the metadata.

@@ -9,10 +9,10 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/kafkagroups"
 	"github.com/wasmill/wasmill/core/broker/internal/sharegroups"
-	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/consume/queues"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
-	"github.com/wasmill/wasmill/core/internal/security/quota"
+	"github.com/wasmill/wasmill/core/guard/auth"
+	"github.com/wasmill/wasmill/core/guard/quota"
 )
 
 // The types of a ShareService.
@@ -118,7 +118,7 @@ func (s *ShareService) Undo(ctx context.Context, session ShareSession, topics ..
 // timeout it is unknown which. This broker need not lead the partitions. fetching means that a Fetch of the session runs
 // concurrently, whose write the acknowledgments may share.
 func (s *ShareService) Acknowledge(
-	ctx context.Context, session ShareSession, topic string, acks []dispatch.PartitionActions, fetching bool,
+	ctx context.Context, session ShareSession, topic string, acks []queues.PartitionActions, fetching bool,
 ) ([]error, error) {
 	if err := s.b.readers.Group(ctx, session.Group, topic); err != nil {
 		return nil, err

@@ -4,7 +4,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/broker/internal/sinks"
-	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/connect/sink"
 )
 
 func (a *assembly) composeSinks() {

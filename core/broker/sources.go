@@ -7,7 +7,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/broker/internal/sources"
-	"github.com/wasmill/wasmill/core/internal/webhook"
+	"github.com/wasmill/wasmill/core/connect/webhook"
 	"github.com/wasmill/wasmill/core/record"
 )
 

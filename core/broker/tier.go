@@ -9,9 +9,9 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
 	"github.com/wasmill/wasmill/core/broker/internal/tiering"
-	"github.com/wasmill/wasmill/core/datadir"
-	"github.com/wasmill/wasmill/core/internal/objectstore"
-	"github.com/wasmill/wasmill/core/internal/tier"
+	"github.com/wasmill/wasmill/core/storage/datadir"
+	"github.com/wasmill/wasmill/core/storage/objectstore"
+	"github.com/wasmill/wasmill/core/storage/tier"
 )
 
 const (

@@ -9,10 +9,10 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/kafkagroups"
+	"github.com/wasmill/wasmill/core/consume/txn"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/core/txn"
 )
 
 // TransactionService is the part of the facade for producers that run the steps of a transaction themselves, as Kafka's

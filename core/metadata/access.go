@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/wasmill/wasmill/core/immutable"
+	"github.com/wasmill/wasmill/core/metadata/immutable"
 )
 
 // User has a password, which is stored as SCRAM credentials.

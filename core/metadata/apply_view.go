@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/remedy"
+	"github.com/wasmill/wasmill/core/errcode/remedy"
+	"github.com/wasmill/wasmill/core/metadata/flow"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 

@@ -3,7 +3,7 @@ package metadata
 import (
 	"slices"
 
-	"github.com/wasmill/wasmill/core/immutable"
+	"github.com/wasmill/wasmill/core/metadata/immutable"
 )
 
 // Changes names what differs between two images: what was created, changed or removed. Lists are sorted.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/wasmill/wasmill/core/immutable"
+	"github.com/wasmill/wasmill/core/metadata/immutable"
 )
 
 // connectorKinds are the values of Connector.Kind, and the resource types of their ACLs.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/immutable"
+	"github.com/wasmill/wasmill/core/metadata/flow"
+	"github.com/wasmill/wasmill/core/metadata/immutable"
 )
 
 // FlowOf returns a builder that has every resource of an image. Queues are not part of the metadata.

@@ -3,8 +3,8 @@ package metadata
 import (
 	"slices"
 
-	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/immutable"
+	"github.com/wasmill/wasmill/core/metadata/flow"
+	"github.com/wasmill/wasmill/core/metadata/immutable"
 )
 
 // endedRoutes returns the topics that a write pipeline can route to in the receiver's image, but no longer in next. It omits

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/immutable"
+	"github.com/wasmill/wasmill/core/metadata/immutable"
 )
 
 // Restoration describes the cluster that a backup is restored to.

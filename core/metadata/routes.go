@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/metadata/flow"
 )
 
 // MaxRoutes limits the length of Stage.Routes.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/security/secretkey"
+	"github.com/wasmill/wasmill/core/guard/secretkey"
 )
 
 // MaxSecretBytes limits the value of a secret.

@@ -10,7 +10,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/wasmill/wasmill/core/immutable"
+	"github.com/wasmill/wasmill/core/metadata/immutable"
 )
 
 // An image's bytes, little-endian:

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/wasmill/wasmill/core/immutable"
+	"github.com/wasmill/wasmill/core/metadata/immutable"
 )
 
 // accessBody is the part of a snapshot that holds Access.

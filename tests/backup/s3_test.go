@@ -52,11 +52,11 @@ func (s *seaweed) chunks(t *testing.T) (all []minio.ObjectInfo) {
 	return all
 }
 
-// checkConformance runs the conformance test of core/internal/objectstore, which this package cannot import.
+// checkConformance runs the conformance test of core/storage/objectstore, which this package cannot import.
 func (s *seaweed) checkConformance(t *testing.T) {
 	const test = "TestConformanceOfRealStore"
 	binary := filepath.Join(t.TempDir(), "objectstore.test")
-	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-o", binary, "../../core/internal/objectstore")
+	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-o", binary, "../../core/storage/objectstore")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

@@ -22,9 +22,9 @@ import (
 
 const (
 	root = "../.."
-	// Tests in core/httpapi and core/telemetry compare these files with what the broker serves.
-	openAPIFile = "core/httpapi/openapi.json"
-	metricsFile = "core/telemetry/testdata/metrics.golden"
+	// Tests in core/server/httpapi and core/server/telemetry compare these files with what the broker serves.
+	openAPIFile = "core/server/httpapi/openapi.json"
+	metricsFile = "core/server/telemetry/testdata/metrics.golden"
 	// A test in wasm/abi compares this file with what the broker links.
 	abiFile = "sdk/spec/abi-v1.md"
 )

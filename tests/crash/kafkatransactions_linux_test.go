@@ -211,7 +211,7 @@ func (r *kafkaRound) delayEnd(l kafkaLibrary) {
 
 // endsAnyTransaction lets an EndTxn apply to a later transaction of the same epoch.
 var endsAnyTransaction = harness.Change{
-	File: "core/txn/kafka.go",
+	File: "core/consume/txn/kafka.go",
 	Old:  "other := r.CheckSerial && s.Status == Ongoing && r.Serial != s.Serial", New: "other := false",
 }
 

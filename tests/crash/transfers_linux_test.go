@@ -129,7 +129,7 @@ func TestTransferFaultsAreFound(t *testing.T) {
 
 // forgetsMarkers has a coordinator complete a commit whose marker the first partition has not got.
 var forgetsMarkers = harness.Change{
-	File: "core/txn/protocol.go", Old: "range s.Participants {", New: "range s.Participants[min(1, len(s.Participants)):] {",
+	File: "core/consume/txn/protocol.go", Old: "range s.Participants {", New: "range s.Participants[min(1, len(s.Participants)):] {",
 }
 
 // TestHalfCommitIsCaught shows that the checker finds out a broker whose commits are not atomic.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/wasmill/wasmill/core/replica/replicatest"
-	"github.com/wasmill/wasmill/core/witness/witnesstest"
+	"github.com/wasmill/wasmill/core/cluster/witness/witnesstest"
+	"github.com/wasmill/wasmill/core/storage/replica/replicatest"
 	"github.com/wasmill/wasmill/raftstore/peer/peertest"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"

@@ -160,7 +160,7 @@ func TestStateOnABacklogIsBoundedAtAnySpeed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds brokers; make test-full runs it")
 	}
-	const file = "core/derive/internal/eventtime/tick.go"
+	const file = "core/stream/derive/internal/eventtime/tick.go"
 	rare := harness.Change{File: file, Old: "watchEvery = 200 * time.Millisecond", New: "watchEvery = time.Hour"}
 	if d := runBacklog(t, harness.Variant(t, rare), backlogs[unequalInputs]); d.Paused {
 		t.Error(d.PauseReason)
@@ -174,8 +174,8 @@ func TestJoinWithoutAlignmentIsCaught(t *testing.T) {
 		t.Skip("builds a broker; make test-full runs it")
 	}
 	binary := harness.CombinedVariant(t,
-		harness.Change{File: "core/derive/internal/order/alignment.go", Old: "return len(p.Meta.Inputs) > 0", New: "return len(p.Meta.Inputs) < 0"},
-		harness.Change{File: "core/derive/internal/order/lookahead.go", Old: " && !l.time.ReachesStreamTime(ctx) {", New: " {"})
+		harness.Change{File: "core/stream/derive/internal/order/alignment.go", Old: "return len(p.Meta.Inputs) > 0", New: "return len(p.Meta.Inputs) < 0"},
+		harness.Change{File: "core/stream/derive/internal/order/lookahead.go", Old: " && !l.time.ReachesStreamTime(ctx) {", New: " {"})
 	for name, start := range backlogs {
 		if name != unequalInputs { // its lead depends on the speed of the inputs
 			t.Run(name, func(t *testing.T) { wantText(t, runBacklog(t, binary, start).PauseReason, "--max-state-bytes") })

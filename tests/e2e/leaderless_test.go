@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/replica/replicatest"
+	"github.com/wasmill/wasmill/core/storage/replica/replicatest"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 

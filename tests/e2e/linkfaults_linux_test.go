@@ -316,8 +316,8 @@ func TestLinkWithoutExpectedOffsetIsCaught(t *testing.T) {
 		t.Skip("slow; make test-full runs it")
 	}
 	t.Parallel()
-	forgets := harness.Change{File: "core/internal/link/fetcher.go", Old: "cur.end, cur.note = next, n", New: "cur.note = n"}
-	unchecked := harness.Change{File: "core/partition/copy.go", Old: "end != *a.copyAt {", New: "end < 0 {"}
+	forgets := harness.Change{File: "core/connect/link/fetcher.go", Old: "cur.end, cur.note = next, n", New: "cur.note = n"}
+	unchecked := harness.Change{File: "core/storage/partition/copy.go", Old: "end != *a.copyAt {", New: "end < 0 {"}
 	for _, changes := range [][]harness.Change{{forgets}, {forgets, unchecked}} {
 		source := startLinkEnd(t, harness.Options{})
 		target := startLinkEnd(t, harness.Options{Binary: harness.CombinedVariant(t, changes...)})

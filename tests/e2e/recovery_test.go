@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/wasmill/wasmill/core/replica/replicatest"
+	"github.com/wasmill/wasmill/core/storage/replica/replicatest"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
@@ -488,7 +488,7 @@ func refusesRecentCopy(t *testing.T, binary string) bool {
 // TestRecoverySafetyChecks runs each scenario with the real broker, and with one that lacks the check.
 func TestRecoverySafetyChecks(t *testing.T) {
 	skipSlowRecovery(t)
-	const plan = "core/internal/offline/recovery/plan.go"
+	const plan = "core/offline/recovery/plan.go"
 	for name, c := range map[string]struct {
 		holds  func(*testing.T, string) bool
 		broken harness.Change

@@ -125,7 +125,7 @@ func TestEarlySinkPositionIsCaught(t *testing.T) {
 	}
 	t.Parallel()
 	broken := harness.Variant(t, harness.Change{
-		File: "core/internal/sink/task.go", Old: "l := s.window.snapshot(0)", New: "l := s.window.snapshot(0)\n\tl.open = s.window.unread()",
+		File: "core/connect/sink/task.go", Old: "l := s.window.snapshot(0)", New: "l := s.window.snapshot(0)\n\tl.open = s.window.unread()",
 	})
 	if deliverAcrossKills(t, broken) == 0 {
 		t.Error("the test misses a position that advances before the delivery")

@@ -422,7 +422,7 @@ func testFaults(f *fixture) {
 func testBlindRetryIsCaught(f *fixture) {
 	const loop = "for name, value := range c.from {"
 	c := startCluster(f, harness.Variant(f.t, harness.Change{
-		File: "core/internal/sink/iceberg/commit.go",
+		File: "core/connect/sink/iceberg/commit.go",
 		Old:  loop, New: "if c.uncertain {\nc.from, c.snapshotID, c.manifest = nil, 0, nil\n}\n" + loop,
 	}))
 	err := c.survive(c.commitFaults()[:1])

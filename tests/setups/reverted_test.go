@@ -17,7 +17,7 @@ const revertVariable = "TEST_REVERTED_FIX"
 const rareSavesVariable = "TEST_RARE_SAVES"
 
 var rareSaves = harness.Change{
-	File: "core/derive/save.go", Old: "return !moved && !t.moreArrives(ctx) || time.Since(t.commit.SavedAt()) > saveInterval(t.state.table) ||",
+	File: "core/stream/derive/save.go", Old: "return !moved && !t.moreArrives(ctx) || time.Since(t.commit.SavedAt()) > saveInterval(t.state.table) ||",
 	New: `return environment.Getenv("` + rareSavesVariable + `") == "" && (!moved && !t.moreArrives(ctx) || time.Since(t.commit.SavedAt()) > saveInterval(t.state.table)) ||`,
 }
 
@@ -36,11 +36,11 @@ type reversion struct {
 var reversions = table[reversion]{
 	// A backlog for the rekey stage of "windows", whose source has several partitions.
 	"watermarks": {seed: 132, check: checkAccount, change: harness.Change{
-		File: "core/derive/internal/eventtime/tick.go", Old: "if s.commit.Plan().Held ||", New: "if REVERTED || s.commit.Plan().Held ||",
+		File: "core/stream/derive/internal/eventtime/tick.go", Old: "if s.commit.Plan().Held ||", New: "if REVERTED || s.commit.Plan().Held ||",
 	}},
 	// A split in a pipeline, and a Kafka producer.
 	"order of added records": {seed: 382, check: checkOrder, change: harness.Change{
-		File: "core/transform/rebuild.go", Old: "own, extras = x.place(own)",
+		File: "core/stream/transform/rebuild.go", Old: "own, extras = x.place(own)",
 		New: `if REVERTED {
 			extras = slices.DeleteFunc(slices.Clone(own), func(e pipeline.Emitted) bool { return !e.Extra })
 			own = slices.DeleteFunc(slices.Clone(own), func(e pipeline.Emitted) bool { return e.Extra })
@@ -50,12 +50,12 @@ var reversions = table[reversion]{
 	}},
 	// A rename of a masked field.
 	"redaction follows renames": {seed: 35, check: checkSecret, change: harness.Change{
-		File: "core/transform/schemas.go", Old: "abi.PlaceDerivation, s.Members",
+		File: "core/stream/transform/schemas.go", Old: "abi.PlaceDerivation, s.Members",
 		New: "abi.PlaceDerivation, s.Members; if REVERTED { stage.Paths, stage.Members = nil, nil }",
 	}},
 	// A lookup in a derivation, and a kill.
 	"stored answers of lookups": {seed: 14081, check: checkAccount, rareSaves: true, change: harness.Change{
-		File: "core/derive/answerlog.go", Old: "earlier != nil &&", New: "!REVERTED && earlier != nil &&",
+		File: "core/stream/derive/answerlog.go", Old: "earlier != nil &&", New: "!REVERTED && earlier != nil &&",
 	}},
 	// A replay of dead letters.
 	"dead letters resume at their stage": {seed: 23, check: checkRecords, change: harness.Change{
@@ -63,19 +63,19 @@ var reversions = table[reversion]{
 	}},
 	// An upgrade that adds or removes "unique ids" before "unique".
 	"state follows its stage": {seed: 542, check: checkRecords, change: harness.Change{
-		File: "core/transform/load.go", Old: "StateName: s.StateName,", New: "StateName: map[bool]string{false: s.StateName}[REVERTED],",
+		File: "core/stream/transform/load.go", Old: "StateName: s.StateName,", New: "StateName: map[bool]string{false: s.StateName}[REVERTED],",
 	}},
 	// A paused filler.
 	"joins wait for derivations": {flow: true, seed: 233, check: checkJoins, change: harness.Change{
-		File: "core/internal/lookup/plan.go", Old: "n.Kind == flow.Derivation &&", New: "!REVERTED && n.Kind == flow.Derivation &&",
+		File: "core/stream/lookup/plan.go", Old: "n.Kind == flow.Derivation &&", New: "!REVERTED && n.Kind == flow.Derivation &&",
 	}},
 	// A table behind a paused link.
 	"joins wait for links": {flow: true, seed: 2395, check: checkJoins, change: harness.Change{
-		File: "core/internal/lookup/plan.go", Old: "n.Kind == flow.Topic &&", New: "!REVERTED && n.Kind == flow.Topic &&",
+		File: "core/stream/lookup/plan.go", Old: "n.Kind == flow.Topic &&", New: "!REVERTED && n.Kind == flow.Topic &&",
 	}},
 	// Windows of a paused link and another stream, while the table has no link.
 	"links hold the watermark": {flow: true, seed: 1775, check: checkAccount, change: harness.Change{
-		File: "core/derive/internal/eventtime/graph.go", Old: "linked := source != nil &&", New: "linked := !REVERTED && source != nil &&",
+		File: "core/stream/derive/internal/eventtime/graph.go", Old: "linked := source != nil &&", New: "linked := !REVERTED && source != nil &&",
 	}},
 	// Windows by a field.
 	"repartitioning": {flow: true, seed: 1714, check: checkWindows, change: harness.Change{
@@ -92,7 +92,7 @@ var reversions = table[reversion]{
 	}},
 	// Default settings, windows, and a future event in the first round of the only stream, which has one partition.
 	"the future closes no window": {flow: true, seed: 2251, check: checkAccount, change: harness.Change{
-		File: "core/derive/internal/eventtime/graph.go", Old: "return streamtime.Present()",
+		File: "core/stream/derive/internal/eventtime/graph.go", Old: "return streamtime.Present()",
 		New: "if REVERTED { return 1 << 50 }; return streamtime.Present()",
 	}},
 }

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/wasmill/wasmill/core/cluster/witness/witnesstest"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
-	"github.com/wasmill/wasmill/core/witness/witnesstest"
 	"github.com/wasmill/wasmill/raftstore/peer/peertest"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"

@@ -13,7 +13,7 @@ import (
 	"github.com/wasmill/wasmill/core/api/settings"
 )
 
-const openAPIFile = "core/httpapi/openapi.json"
+const openAPIFile = "core/server/httpapi/openapi.json"
 
 const (
 	schemaPrefix = "#/components/schemas/"

@@ -28,7 +28,7 @@ impl Key {
         self.parts.iter().map(|part| &part.expression.reads)
     }
 
-    /// Whether the old key alone determines the new one. The broker's `builtin.Plugin.KeyFromRow` must agree.
+    /// Whether the old key alone determines the new one. The broker's `builtin.Traits.KeyFromRow` must agree.
     pub fn follows_from_key(&self) -> bool {
         self.reads().all(|reads| reads.parts & !wasmill::KEY == 0 && !reads.partition)
     }

@@ -1,6 +1,6 @@
 //! Expressions on records, such as `value.price * 0.908`, and conditions, such as `value.size >= 1000 and not key
 //! startsWith 'test-'`. docs/ready-made.md describes the language. The broker finds the operands of an expression itself,
-//! in core/internal/schema/builtin, and must agree with the lexer.
+//! in core/stream/builtin, and must agree with the lexer.
 
 mod backtrack;
 mod calls;

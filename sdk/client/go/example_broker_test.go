@@ -9,7 +9,7 @@ import (
 	"os"
 
 	corebroker "github.com/wasmill/wasmill/core/broker"
-	"github.com/wasmill/wasmill/core/httpapi"
+	"github.com/wasmill/wasmill/core/server/httpapi"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 

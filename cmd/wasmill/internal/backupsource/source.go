@@ -18,7 +18,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/offline"
+	"github.com/wasmill/wasmill/core/offline/backup"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -42,7 +42,7 @@ type Source struct {
 // New uses the servers, token, TLS configuration, timeout and user agent of the options. Servers are URLs.
 func New(o client.Options) *Source {
 	return &Source{options: o, servers: append([]string{o.Server}, o.Others...), http: &http.Client{
-		Transport:     &http.Transport{TLSClientConfig: o.TLS, MaxIdleConnsPerHost: offline.Parallelism + 1},
+		Transport:     &http.Transport{TLSClientConfig: o.TLS, MaxIdleConnsPerHost: backup.Parallelism + 1},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Timeout:       o.Timeout,
 	}}
@@ -195,9 +195,9 @@ func (s *Source) send(ctx context.Context, dst []byte, server string, r request)
 		return nil, &client.ConnError{Server: server, Sent: !ok || dial.Op != "dial", Err: errors.Unwrap(err)}
 	}
 	defer resp.Body.Close()
-	length := int(min(max(resp.ContentLength, 0), offline.MaxObjectBytes))
+	length := int(min(max(resp.ContentLength, 0), backup.MaxObjectBytes))
 	body := bytes.NewBuffer(slices.Grow(dst, length+bytes.MinRead))
-	if _, err := body.ReadFrom(http.MaxBytesReader(nil, resp.Body, offline.MaxObjectBytes)); err != nil {
+	if _, err := body.ReadFrom(http.MaxBytesReader(nil, resp.Body, backup.MaxObjectBytes)); err != nil {
 		return nil, &client.ConnError{Server: server, Sent: true, Err: err}
 	}
 	if resp.StatusCode/100 != 2 {

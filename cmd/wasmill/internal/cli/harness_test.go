@@ -18,7 +18,7 @@ import (
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
 	"github.com/wasmill/wasmill/core/broker"
-	"github.com/wasmill/wasmill/core/httpapi"
+	"github.com/wasmill/wasmill/core/server/httpapi"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/modules"
 	"github.com/wasmill/wasmill/core/broker"
-	"github.com/wasmill/wasmill/core/httpapi"
+	"github.com/wasmill/wasmill/core/server/httpapi"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 

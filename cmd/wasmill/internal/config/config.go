@@ -19,8 +19,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/guard/admission"
 )
 
 // Config is all that can be said about a broker process. Zero is not a default: take Default.

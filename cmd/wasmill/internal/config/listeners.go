@@ -13,7 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/kafkaapi"
+	"github.com/wasmill/wasmill/core/server/kafkaapi"
 )
 
 // KafkaListener is a named Kafka listener. A field is empty if its key was not given.

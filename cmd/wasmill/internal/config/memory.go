@@ -1,6 +1,6 @@
 package config
 
-import "github.com/wasmill/wasmill/core/admission"
+import "github.com/wasmill/wasmill/core/guard/admission"
 
 // minMemoryLimit is the smallest limit that budgets are derived from.
 const minMemoryLimit Bytes = admission.MinLimit

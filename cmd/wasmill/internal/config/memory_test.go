@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/guard/admission"
 )
 
 func loadWithin(t *testing.T, cgroup Bytes, args ...string) Config {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/wasmill/wasmill/core/offline"
+	"github.com/wasmill/wasmill/core/storage/objectstore"
 )
 
 func (c *Config) tierFlags(f *pflag.FlagSet) {
@@ -47,13 +47,13 @@ func (c Config) validateTier(fault func(name, format string, args ...any)) {
 		}
 		return
 	}
-	if store, err := offline.OpenStore(c.TierStore, c.TierEndpoint, os.Getenv, c.TierTimeout); err != nil {
+	if store, err := objectstore.Open(c.TierStore, c.TierEndpoint, os.Getenv, c.TierTimeout); err != nil {
 		fault("tier-store", "%v", err)
 	} else if err := store.Encrypt(c.TierEncryption, c.TierKMSKeyID); err != nil {
 		fault("tier-encryption", "%v", err)
 	} else if err := store.SetChecksum(c.TierChecksum); err != nil {
 		fault("tier-checksum", "%v", err)
-	} else if offline.Within(c.TierStore, c.Data) {
+	} else if objectstore.Within(c.TierStore, c.Data) {
 		fault("tier-store", "is inside the data directory; choose a directory that survives the loss of this broker")
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/guard/admission"
 )
 
 func TestTierStoreFaults(t *testing.T) {

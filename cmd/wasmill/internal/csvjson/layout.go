@@ -80,8 +80,8 @@ func (l *layout) column(name string) (int, error) {
 	if column := slices.Index(l.names, name); column >= 0 && name != "" {
 		return column, nil
 	}
-	readings, _ := schema.PathReadings(name) // a column becomes a field, so the path of that field names it too
-	for _, keys := range readings {
+	path, _ := schema.ParsePath(name) // a column becomes a field, so the path of that field names it too
+	for _, keys := range path.Readings {
 		if column := slices.Index(l.names, keys[0]); column >= 0 && len(keys) == 1 && keys[0] != "" {
 			return column, nil
 		}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/wasmill/wasmill/core/recordjson"
+	"github.com/wasmill/wasmill/core/record/recordjson"
 )
 
 // Unix times of these lengths lie between 2001 and 2286, so the length tells the unit.

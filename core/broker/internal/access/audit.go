@@ -6,7 +6,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 )
 
 func principalOf(ctx context.Context) string {

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
+	"github.com/wasmill/wasmill/core/metadata/flow"
 )
 
 // Deployments authorizes the lease of deployments. Each change of a deployment is authorized by itself.

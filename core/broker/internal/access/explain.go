@@ -2,7 +2,7 @@ package access
 
 import (
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 )
 
 // Explain evaluates a query for an identity, which may be nil.

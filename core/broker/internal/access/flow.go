@@ -6,8 +6,8 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
-	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
+	"github.com/wasmill/wasmill/core/metadata/flow"
 )
 
 func resourceOf(n flow.Node) auth.Resource { return auth.Type(n.Kind).Named(n.Name) }

@@ -14,7 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
-	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/consume/queues"
 	"github.com/wasmill/wasmill/core/errcode"
 )
 
@@ -136,7 +136,7 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 	fetch.Wait, fetch.MinBytes = time.Hour, 1
 	waits := []func(context.Context) error{
 		func(ctx context.Context) error { return second(s.Fetch(ctx, fetch)) },
-		func(ctx context.Context) error { return second(s.Receive(ctx, "q", dispatch.Want{Wait: time.Hour})) },
+		func(ctx context.Context) error { return second(s.Receive(ctx, "q", queues.Want{Wait: time.Hour})) },
 		func(ctx context.Context) error { return second(s.ModuleLogs(ctx, "commands", 0, time.Hour)) },
 		func(ctx context.Context) error {
 			return second(s.FetchGroup(ctx, broker.GroupFetch{Group: "g", At: *at, MinBytes: 1, Wait: time.Hour}))

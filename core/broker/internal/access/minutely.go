@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 )
 
 const (

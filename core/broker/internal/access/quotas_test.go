@@ -7,7 +7,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
-	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/consume/queues"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 )
@@ -35,7 +35,7 @@ func TestEachQuotaIsCharged(t *testing.T) {
 		}},
 		"fetch": {fetched, broker.WorkFetch, func(ctx context.Context) error { return s.fetch(ctx, "raw") }},
 		"queue": {fetched, broker.WorkFetch, func(ctx context.Context) error {
-			return second(s.Receive(ctx, "q", dispatch.Want{}))
+			return second(s.Receive(ctx, "q", queues.Want{}))
 		}},
 		"group": {fetched, broker.WorkFetch, func(ctx context.Context) error {
 			ok(s.FetchGroup(ctx, broker.GroupFetch{Group: "g", At: *at, MaxBytes: 1 << 20, MaxTotal: 1 << 20}))(t).Release()

@@ -10,9 +10,9 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
-	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/consume/queues"
+	"github.com/wasmill/wasmill/core/consume/queuestate"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
@@ -44,7 +44,7 @@ func (s *secured) setQueue(ctx context.Context, spec api.QueueSpec) error {
 // receive waits for the next record of the queue q, and returns its receipt.
 func (s *secured) receive(ctx context.Context, want string) []string {
 	s.t.Helper()
-	got := ok(s.Receive(ctx, "q", dispatch.Want{Wait: time.Hour}))(s.t).Records
+	got := ok(s.Receive(ctx, "q", queues.Want{Wait: time.Hour}))(s.t).Records
 	if len(got) != 1 || string(got[0].Record.Value) != want {
 		s.t.Fatalf("received %+v, want %q", got, want)
 	}
@@ -82,12 +82,12 @@ func TestQueueDoesNotReadWhatTakesTheNameOfItsSource(t *testing.T) {
 			worker := s.as("worker", "all queue q")
 			s.check(s.setQueue(s.admin, spec))
 			s.produce(s.admin, cmp.Or(c.before, "source"), "kept before")
-			s.check(s.Settle(worker, "q", queue.Ack, api.QueueSettle{Receipts: s.receive(worker, "kept before")}))
+			s.check(s.Settle(worker, "q", queuestate.Ack, api.QueueSettle{Receipts: s.receive(worker, "kept before")}))
 
 			s.remove("source")
 			s.define("source", c.after)
 			s.produce(s.admin, cmp.Or(c.after, "source"), "kept after")
-			s.want(errcode.AuthorizationFailed, second(s.Receive(worker, "q", dispatch.Want{Wait: time.Hour})))
+			s.want(errcode.AuthorizationFailed, second(s.Receive(worker, "q", queues.Want{Wait: time.Hour})))
 			s.want(errcode.TopicAuthorizationFailed, s.setQueue(worker, spec))
 			if q := ok(s.Queue(worker, "q"))(t); q.Problem == "" || q.Backlog.Total != 0 {
 				t.Errorf("the queue is %+v", q)
@@ -149,7 +149,7 @@ func TestQueueDoesNotWriteToWhatTakesTheNameOfItsDeadLetterTopic(t *testing.T) {
 			s.define("dead", "")
 
 			s.produce(s.admin, "jobs", "job")
-			s.check(s.Settle(s.admin, "q", queue.Reject, api.QueueSettle{Receipts: s.receive(s.admin, "job")}))
+			s.check(s.Settle(s.admin, "q", queuestate.Reject, api.QueueSettle{Receipts: s.receive(s.admin, "job")}))
 			s.await(func() bool { return s.count("dead") > 0 || s.log.lines("no longer the dead-letter topic") != nil })
 			if q := ok(s.Queue(s.admin, "q"))(t); s.count("dead") != 0 || q.Backlog.Dead != 1 || q.Problem == "" {
 				t.Fatalf("%d dead letters were written, and the queue is %+v", s.count("dead"), q)

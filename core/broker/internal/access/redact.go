@@ -7,9 +7,9 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
-	"github.com/wasmill/wasmill/core/internal/transforms/account"
+	"github.com/wasmill/wasmill/core/guard/auth"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/stream/account"
 )
 
 // Redactor removes the parts of descriptions that the caller may not see. Stages need describe_configs. Text that a

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 )
 
 // resourceLabel matches a resource in a refusal of the metadata, such as "view orders-clean".

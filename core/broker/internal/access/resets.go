@@ -6,8 +6,8 @@ import (
 	"log/slog"
 
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/consumergroup"
-	"github.com/wasmill/wasmill/core/internal/security/quota"
+	"github.com/wasmill/wasmill/core/consume/groupstate"
+	"github.com/wasmill/wasmill/core/guard/quota"
 )
 
 // maxLoggedOffsets bounds the offsets in one audit line.
@@ -27,7 +27,7 @@ type Resets struct {
 type resetKey struct{ address, group string }
 
 // Log audits the offsets whose element of errs is nil.
-func (r *Resets) Log(ctx context.Context, group string, offsets []consumergroup.Offset, errs []error) {
+func (r *Resets) Log(ctx context.Context, group string, offsets []groupstate.Offset, errs []error) {
 	var shown []string
 	stored := 0
 	for n, o := range offsets {

@@ -11,7 +11,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
-	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/consume/queues"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
@@ -245,7 +245,7 @@ func TestAnalystReadsOnlyTheView(t *testing.T) {
 	brokertest.WantValues(t, recordtest.ValuesOf(t, resp.Partitions[0].Batches), "keep")
 	resp.Release()
 	s.check(third(s.PutQueue(analyst, "mine", api.QueueSpec{Topic: "masked"}, broker.OffsetSpec{})))
-	if got := ok(s.Receive(analyst, "mine", dispatch.Want{MaxRecords: 10}))(t); len(got.Records) != 1 {
+	if got := ok(s.Receive(analyst, "mine", queues.Want{MaxRecords: 10}))(t); len(got.Records) != 1 {
 		t.Errorf("the queue on the view delivered %v", got.Records)
 	}
 	for name, err := range map[string]error{

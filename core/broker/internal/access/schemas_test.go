@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/broker"
-	"github.com/wasmill/wasmill/core/internal/schema"
-	"github.com/wasmill/wasmill/core/internal/schema/registry"
+	"github.com/wasmill/wasmill/core/schema"
+	"github.com/wasmill/wasmill/core/schema/registry"
 )
 
 func (s *secured) registry(ctx context.Context, r registry.Request) (*registry.Answer, error) {

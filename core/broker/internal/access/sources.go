@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 )
 
 // PermitsSource is Permits for the topic or view with a name.

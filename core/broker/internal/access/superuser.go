@@ -3,7 +3,7 @@ package access
 import (
 	"context"
 
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 )
 
 // Superuser requires the superuser, in log mode too. No ACL can grant it.

@@ -13,7 +13,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/authn"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )

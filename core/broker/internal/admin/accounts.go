@@ -13,11 +13,11 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
-	"github.com/wasmill/wasmill/core/controller"
-	"github.com/wasmill/wasmill/core/derive"
-	"github.com/wasmill/wasmill/core/internal/transforms/account"
+	"github.com/wasmill/wasmill/core/cluster/controller"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/stream/account"
+	"github.com/wasmill/wasmill/core/stream/derive"
+	"github.com/wasmill/wasmill/core/stream/transform"
 )
 
 // Accounts sums the accounts of views and derivations over all brokers.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/cluster/placement"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/placement"
 )
 
 // Plan refines a change of a topic. Such a change may have an extended configuration.

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/cluster/placement"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/placement"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/stream/transform"
 )
 
 // maxDrafts limits the drafts whose machine code stays in the compile cache. Every stage of one pipeline fits.

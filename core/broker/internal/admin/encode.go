@@ -7,7 +7,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/schema/serde"
+	"github.com/wasmill/wasmill/core/schema/serde"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 

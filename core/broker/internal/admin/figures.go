@@ -12,8 +12,8 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/remedy"
-	"github.com/wasmill/wasmill/core/internal/transforms/account"
+	"github.com/wasmill/wasmill/core/errcode/remedy"
+	"github.com/wasmill/wasmill/core/stream/account"
 )
 
 // A write pipeline runs where the partitions of its topic are led. Each broker counts what its stages did there, and what came

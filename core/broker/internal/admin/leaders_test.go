@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
-	"github.com/wasmill/wasmill/core/replica/replicatest"
+	"github.com/wasmill/wasmill/core/storage/replica/replicatest"
 )
 
 func TestAFollowerWithoutAQuorumReportsNoLeader(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
-	"github.com/wasmill/wasmill/core/replica/replicatest"
+	"github.com/wasmill/wasmill/core/storage/replica/replicatest"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 

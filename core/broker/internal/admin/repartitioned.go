@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/stream/derive"
 )
 
 // addTail merges the progress of a repartitioned derivation's tail into info, which has that of the head. The tail's must

@@ -3,7 +3,7 @@ package admin
 import (
 	"context"
 
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/stream/transform"
 )
 
 // Reviewer examines stages that compile, before they are proposed. An error refuses the change.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/placement"
+	"github.com/wasmill/wasmill/core/cluster/placement"
 )
 
 // ReplicaSize is the disk space of one replica.

@@ -6,10 +6,10 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
-	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/remedy"
+	"github.com/wasmill/wasmill/core/errcode/remedy"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/stream/derive"
 )
 
 // skip resumes a derivation past the record at which it has paused itself.

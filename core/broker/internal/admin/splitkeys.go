@@ -8,12 +8,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/wasmill/wasmill/core/internal/lookup"
-	"github.com/wasmill/wasmill/core/internal/schema/builtin"
-	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/stream/builtin"
+	"github.com/wasmill/wasmill/core/stream/lookup"
+	"github.com/wasmill/wasmill/core/stream/shuffle"
+	"github.com/wasmill/wasmill/core/stream/transform"
 )
 
 const (

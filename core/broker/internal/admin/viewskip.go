@@ -6,7 +6,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/remedy"
+	"github.com/wasmill/wasmill/core/errcode/remedy"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 

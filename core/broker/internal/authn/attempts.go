@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/security/quota"
+	"github.com/wasmill/wasmill/core/guard/quota"
 )
 
 const (

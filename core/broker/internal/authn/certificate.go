@@ -10,7 +10,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 

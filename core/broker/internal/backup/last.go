@@ -13,7 +13,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/backoff"
+	"github.com/wasmill/wasmill/core/task/backoff"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 

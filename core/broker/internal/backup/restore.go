@@ -18,8 +18,8 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/storage/partition"
 )
 
 // A topic is restored like a linked topic is filled: a partition.Copier appends batches at their original offsets, and

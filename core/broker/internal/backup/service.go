@@ -32,10 +32,10 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/backoff"
-	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/stream/flows"
+	"github.com/wasmill/wasmill/core/stream/transform"
+	"github.com/wasmill/wasmill/core/task/backoff"
 	"github.com/wasmill/wasmill/raftstore/peer"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )

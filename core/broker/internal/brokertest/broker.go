@@ -20,8 +20,8 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
-	"github.com/wasmill/wasmill/core/controller"
-	"github.com/wasmill/wasmill/core/derive"
+	"github.com/wasmill/wasmill/core/cluster/controller"
+	"github.com/wasmill/wasmill/core/stream/derive"
 	"github.com/wasmill/wasmill/raftstore/stable"
 )
 

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/wasmill/wasmill/core/controller"
-	"github.com/wasmill/wasmill/core/datadir"
+	"github.com/wasmill/wasmill/core/cluster/controller"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/storage/datadir"
 	"github.com/wasmill/wasmill/raftstore/group"
 	"github.com/wasmill/wasmill/raftstore/stable"
 	"github.com/wasmill/wasmill/raftstore/transport"

@@ -9,7 +9,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/storage/partition"
 )
 
 // Describe leaves it to the caller how much there is in the topic.

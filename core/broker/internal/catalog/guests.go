@@ -3,7 +3,7 @@ package catalog
 import (
 	"sync/atomic"
 
-	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/guard/admission"
 	"github.com/wasmill/wasmill/core/record"
 )
 

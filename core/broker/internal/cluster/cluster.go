@@ -21,10 +21,10 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
-	"github.com/wasmill/wasmill/core/controller"
+	"github.com/wasmill/wasmill/core/cluster/controller"
+	"github.com/wasmill/wasmill/core/cluster/reassign"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/reassign"
 )
 
 // Service describes the cluster, changes its members and runs its background tasks.

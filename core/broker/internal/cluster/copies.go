@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/wasmill/wasmill/core/witness"
+	"github.com/wasmill/wasmill/core/cluster/witness"
 	"github.com/wasmill/wasmill/raftstore/peer"
 )
 

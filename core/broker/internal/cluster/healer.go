@@ -13,8 +13,8 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
-	"github.com/wasmill/wasmill/core/placement"
-	"github.com/wasmill/wasmill/core/reassign"
+	"github.com/wasmill/wasmill/core/cluster/placement"
+	"github.com/wasmill/wasmill/core/cluster/reassign"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/storage/partition"
 	"github.com/wasmill/wasmill/raftstore/peer"
 )
 

@@ -9,9 +9,9 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
+	"github.com/wasmill/wasmill/core/cluster/placement"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/placement"
 )
 
 // Admit implements broker.Broker.Admit.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/wasmill/wasmill/core/witness"
+	"github.com/wasmill/wasmill/core/cluster/witness"
 )
 
 // StaleCause returns why Stale is closed, or nil.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/replica"
+	"github.com/wasmill/wasmill/core/storage/replica"
 )
 
 const (

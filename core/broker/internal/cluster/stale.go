@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
-	"github.com/wasmill/wasmill/core/witness"
+	"github.com/wasmill/wasmill/core/cluster/witness"
 )
 
 // ErrStale means that the data directory is an outdated copy, whose votes could lose acknowledged records.

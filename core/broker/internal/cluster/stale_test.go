@@ -7,9 +7,9 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
-	"github.com/wasmill/wasmill/core/datadir"
-	"github.com/wasmill/wasmill/core/replica/replicatest"
-	"github.com/wasmill/wasmill/core/witness/witnesstest"
+	"github.com/wasmill/wasmill/core/cluster/witness/witnesstest"
+	"github.com/wasmill/wasmill/core/storage/datadir"
+	"github.com/wasmill/wasmill/core/storage/replica/replicatest"
 )
 
 // TestRestoredBackupDoesNotVote: a broker is restored from a backup, and meets one that has missed a record. Together they would

@@ -10,8 +10,8 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/supervise"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/task/supervise"
 )
 
 // Kind is one kind of connector. Its methods must be safe for concurrent use. It may also implement Verifier,

@@ -3,7 +3,7 @@ package connectors
 import (
 	"github.com/wasmill/wasmill/core/api/settings"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/outbound"
+	"github.com/wasmill/wasmill/core/guard/outbound"
 )
 
 // References are what a definition names.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/wasmill/wasmill/core/internal/supervise"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/task/supervise"
 )
 
 const (

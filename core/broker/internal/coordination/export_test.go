@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/peerapi"
 	"github.com/wasmill/wasmill/core/broker/internal/position"
-	"github.com/wasmill/wasmill/core/coordinator"
-	"github.com/wasmill/wasmill/core/dispatch"
-	"github.com/wasmill/wasmill/core/peerapi"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/queues"
+	"github.com/wasmill/wasmill/core/consume/txn"
 	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/core/txn"
 )
 
 func (x *Transactions) AddFailed(t record.Transaction) { x.failed.add(t) }
@@ -22,7 +22,7 @@ func (c *coordinators[C, Q, A]) Open(ctx context.Context) (*catalog.TopicState, 
 
 const UnstableWait = unstableWait
 
-func (svc *Groups) Coordinate(ctx context.Context, r *coordinator.Request) (*coordinator.Answer, error) {
+func (svc *Groups) Coordinate(ctx context.Context, r *groups.Request) (*groups.Answer, error) {
 	return svc.coordinate(ctx, r)
 }
 
@@ -36,7 +36,7 @@ const MaxLeaseMS = maxLeaseMS
 
 const MaxDelayMS = maxDelayMS
 
-func (svc *Queues) AskQueue(ctx context.Context, r *dispatch.Request) (*dispatch.Answer, error) {
+func (svc *Queues) AskQueue(ctx context.Context, r *queues.Request) (*queues.Answer, error) {
 	return svc.askQueue(ctx, r)
 }
 

@@ -9,10 +9,10 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
-	"github.com/wasmill/wasmill/core/consumergroup"
-	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/consume/classicgroup"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/groupstate"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/coordination/classicgroup"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -22,21 +22,21 @@ func (svc *Groups) Groups(ctx context.Context) ([]api.Group, error) {
 	if err != nil {
 		return nil, err
 	}
-	groups, ends := []api.Group{}, svc.logEnds()
+	all, ends := []api.Group{}, svc.logEnds()
 	for i := range views {
 		g := groupShape(ctx, svc.Meta.Image(), &views[i], ends)
 		g.Partitions = nil
-		groups = append(groups, g)
+		all = append(all, g)
 	}
-	slices.SortFunc(groups, func(a, b api.Group) int { return strings.Compare(a.Name, b.Name) })
-	return groups, nil
+	slices.SortFunc(all, func(a, b api.Group) int { return strings.Compare(a.Name, b.Name) })
+	return all, nil
 }
 
 // isShare reports whether a group is a share group. Its queues show its progress.
-func isShare(v coordinator.View) bool { return v.Kind == consumergroup.Share }
+func isShare(v groups.View) bool { return v.Kind == groupstate.Share }
 
 // Views returns all groups, except share groups, with their offsets. It fails if a coordinator does not respond.
-func (svc *Groups) Views(ctx context.Context) (views []coordinator.View, _ error) {
+func (svc *Groups) Views(ctx context.Context) (views []groups.View, _ error) {
 	t, err := svc.find(ctx)
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) {
 		return nil, nil
@@ -45,7 +45,7 @@ func (svc *Groups) Views(ctx context.Context) (views []coordinator.View, _ error
 		return nil, err
 	}
 	for number := range t.Meta.Partitions {
-		answer, err := svc.ask(ctx, t, number, &coordinator.Request{Do: coordinator.List})
+		answer, err := svc.ask(ctx, t, number, &groups.Request{Do: groups.List})
 		if err != nil {
 			return nil, err
 		}
@@ -56,19 +56,19 @@ func (svc *Groups) Views(ctx context.Context) (views []coordinator.View, _ error
 
 // CoordinatedGroups implements broker.Broker.CoordinatedGroups.
 func (svc *Groups) CoordinatedGroups(ctx context.Context) []api.Group {
-	var groups []api.Group
+	var all []api.Group
 	ends := svc.logEnds()
 	for c := range svc.led {
-		answer, err := c.Serve(ctx, &coordinator.Request{Do: coordinator.List})
+		answer, err := c.Serve(ctx, &groups.Request{Do: groups.List})
 		if err != nil {
 			continue // another broker shows them now
 		}
 		answer.Groups = slices.DeleteFunc(answer.Groups, isShare)
 		for i := range answer.Groups {
-			groups = append(groups, groupShape(ctx, svc.Meta.Image(), &answer.Groups[i], ends))
+			all = append(all, groupShape(ctx, svc.Meta.Image(), &answer.Groups[i], ends))
 		}
 	}
-	return groups
+	return all
 }
 
 // Group implements broker.Broker.Group.
@@ -78,7 +78,7 @@ func (svc *Groups) Group(ctx context.Context, name string) (*api.Group, error) {
 		return nil, err
 	}
 	if isShare(*v) {
-		return nil, coordinator.ErrShareGroup(name)
+		return nil, groups.ErrShareGroup(name)
 	}
 	g := groupShape(ctx, svc.Meta.Image(), v, svc.logEnds())
 	return &g, nil
@@ -86,7 +86,7 @@ func (svc *Groups) Group(ctx context.Context, name string) (*api.Group, error) {
 
 // DeleteGroup implements broker.Broker.DeleteGroup.
 func (svc *Groups) DeleteGroup(ctx context.Context, name string) error {
-	_, err := svc.coordinate(ctx, &coordinator.Request{Do: coordinator.Delete, Group: name})
+	_, err := svc.coordinate(ctx, &groups.Request{Do: groups.Delete, Group: name})
 	if err == nil {
 		request.LogCall(ctx, svc.Logger, "consumer group deleted", "group", name)
 	}
@@ -112,12 +112,12 @@ func (svc *Groups) ResetGroup(ctx context.Context, name, topic string, partition
 			offsets[i].Offset = min(to.Offset, offsets[i].Offset) // nothing is behind the end
 		}
 	}
-	reset := &coordinator.Request{Do: coordinator.Reset, Group: name, Offsets: offsets, Logs: logs}
+	reset := &groups.Request{Do: groups.Reset, Group: name, Offsets: offsets, Logs: logs}
 	if _, err := svc.coordinate(ctx, reset); err != nil {
 		return nil, err
 	}
 	request.LogCall(ctx, svc.Logger, "consumer group reset", "group", name, "topic", topic)
-	return shape.Convert(offsets, func(o coordinator.Offset) api.GroupOffset {
+	return shape.Convert(offsets, func(o groups.Offset) api.GroupOffset {
 		return api.GroupOffset{Topic: o.Topic, Partition: o.Number, Offset: o.Offset}
 	}), nil
 }
@@ -129,29 +129,29 @@ type GroupPlace struct {
 }
 
 func groupShape(
-	ctx context.Context, image *metadata.Image, v *coordinator.View,
+	ctx context.Context, image *metadata.Image, v *groups.View,
 	ends func(ctx context.Context, topic string) []api.PartitionState,
 ) api.Group {
 	g := api.Group{
 		Name: v.Name, State: api.GroupStable, Generation: v.Generation, Assignor: string(v.Assignor), MemberCount: v.Count, EmptySince: v.EmptySince,
 	}
-	if v.Kind == consumergroup.Classic {
+	if v.Kind == groupstate.Classic {
 		g.Generation, g.Assignor = v.Classic.Generation, v.Classic.Protocol
 	}
 	switch {
 	case v.Count == 0:
 		g.State = api.GroupEmpty
-	case v.Owes, v.Kind == consumergroup.Classic && v.Classic.State != classicgroup.Stable:
+	case v.Owes, v.Kind == groupstate.Classic && v.Classic.State != classicgroup.Stable:
 		g.State = api.GroupRebalancing
 	}
-	readers := map[consumergroup.Partition]string{}
+	readers := map[groupstate.Partition]string{}
 	for _, m := range v.Members {
 		g.Members = append(g.Members, api.GroupMember{Member: m.ID, Topics: append([]string{}, m.Topics...), Rack: m.Rack, Partitions: len(m.Claims)})
 		for _, c := range m.Claims {
 			readers[c.Partition] = m.ID
 		}
 	}
-	committed := map[consumergroup.Partition]int64{}
+	committed := map[groupstate.Partition]int64{}
 	for _, o := range v.Offsets {
 		committed[o.Partition] = o.Offset
 		if gap := o.Detail.Gap; gap.End != 0 && gap.View == viewVersion(image, o.Topic) {
@@ -161,7 +161,7 @@ func groupShape(
 	for topic, known := range v.Topics {
 		states := ends(ctx, topic)
 		for number := range known.Partitions {
-			p := consumergroup.Partition{Topic: topic, Number: number}
+			p := groupstate.Partition{Topic: topic, Number: number}
 			at := api.GroupPartition{Topic: topic, Partition: number, Member: readers[p], Offset: -1}
 			if offset, ok := committed[p]; ok {
 				at.Offset = offset
@@ -175,7 +175,7 @@ func groupShape(
 		}
 	}
 	slices.SortFunc(g.Partitions, func(a, b api.GroupPartition) int {
-		return consumergroup.Partition{Topic: a.Topic, Number: a.Partition}.Compare(consumergroup.Partition{Topic: b.Topic, Number: b.Partition})
+		return groupstate.Partition{Topic: a.Topic, Number: a.Partition}.Compare(groupstate.Partition{Topic: b.Topic, Number: b.Partition})
 	})
 	return g
 }

@@ -9,12 +9,12 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/consume/groups"
 )
 
 // CommitGroupProgress implements broker.Broker.CommitGroupProgress.
 func (svc *Groups) CommitGroupProgress(ctx context.Context, group string, at api.GroupPosition) (bool, error) {
-	r := offsetsRequest(coordinator.Commit, group, &at)
+	r := offsetsRequest(groups.Commit, group, &at)
 	r.Logs = svc.endsBefore(ctx, r.Offsets)
 	answer, err := svc.coordinate(ctx, r)
 	if err != nil {
@@ -25,8 +25,8 @@ func (svc *Groups) CommitGroupProgress(ctx context.Context, group string, at api
 
 // endsBefore returns the logs that end before an offset of a commit. A partition without a reachable leader does not
 // block the commit: its next leader has a later epoch, so the next fetch validates the offset.
-func (svc *Groups) endsBefore(ctx context.Context, offsets []coordinator.Offset) []coordinator.LogState {
-	var unknown []coordinator.Offset
+func (svc *Groups) endsBefore(ctx context.Context, offsets []groups.Offset) []groups.LogState {
+	var unknown []groups.Offset
 	for _, o := range offsets {
 		at, err := svc.Reader.PlaceOf(&fetch.FetchPartition{Topic: o.Topic, Partition: o.Number})
 		if err == nil && o.Offset > at.KnownEnd() {
@@ -38,7 +38,7 @@ func (svc *Groups) endsBefore(ctx context.Context, offsets []coordinator.Offset)
 	}
 	ctx, cancel := context.WithTimeout(ctx, request.LookupWait)
 	defer cancel()
-	logs := make([]coordinator.LogState, len(unknown))
+	logs := make([]groups.LogState, len(unknown))
 	var all errgroup.Group
 	all.SetLimit(request.AppendParallelism)
 	for i, o := range unknown {
@@ -48,7 +48,7 @@ func (svc *Groups) endsBefore(ctx context.Context, offsets []coordinator.Offset)
 				end, err = svc.Reader.ResolveOffset(ctx, o.Topic, o.Number, fetch.OffsetSpec{At: fetch.OffsetConfirmedEnd})
 			}
 			if err == nil && end < o.Offset {
-				logs[i] = coordinator.LogState{Partition: o.Partition, End: &end}
+				logs[i] = groups.LogState{Partition: o.Partition, End: &end}
 			}
 			return err
 		})
@@ -56,5 +56,5 @@ func (svc *Groups) endsBefore(ctx context.Context, offsets []coordinator.Offset)
 	if err := all.Wait(); err != nil {
 		svc.Logger.Debug("cannot compare a committed offset with the end of its log", "error", err)
 	}
-	return slices.DeleteFunc(logs, func(l coordinator.LogState) bool { return l.End == nil })
+	return slices.DeleteFunc(logs, func(l groups.LogState) bool { return l.End == nil })
 }

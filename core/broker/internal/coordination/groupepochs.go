@@ -10,7 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/position"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/consume/groups"
 	"github.com/wasmill/wasmill/core/errcode"
 )
 
@@ -32,7 +32,7 @@ func (svc *Groups) checkFetch(ctx context.Context, f *GroupFetch, out *GroupFetc
 	if len(suspect) == 0 {
 		return false, nil
 	}
-	r := memberRequest(coordinator.Advance, f.Group, &api.GroupPosition{Member: f.At.Member, Generation: out.Generation})
+	r := memberRequest(groups.Advance, f.Group, &api.GroupPosition{Member: f.At.Member, Generation: out.Generation})
 	if r.Logs = svc.validateAll(ctx, out, suspect); len(r.Logs) == 0 {
 		return false, nil
 	}
@@ -53,10 +53,10 @@ func (svc *Groups) checkFetch(ctx context.Context, f *GroupFetch, out *GroupFetc
 }
 
 // validateAll validates the member's positions in some partitions of a fetch, and returns the results to be stored.
-func (svc *Groups) validateAll(ctx context.Context, out *GroupFetched, indexes []int) []coordinator.LogState {
+func (svc *Groups) validateAll(ctx context.Context, out *GroupFetched, indexes []int) []groups.LogState {
 	ctx, cancel := context.WithTimeout(ctx, request.LookupWait)
 	defer cancel()
-	logs := make([]coordinator.LogState, len(indexes))
+	logs := make([]groups.LogState, len(indexes))
 	var all errgroup.Group
 	all.SetLimit(request.AppendParallelism)
 	for n, i := range indexes {
@@ -66,16 +66,16 @@ func (svc *Groups) validateAll(ctx context.Context, out *GroupFetched, indexes [
 		})
 	}
 	_ = all.Wait() // errors are reported per partition
-	return slices.DeleteFunc(logs, func(l coordinator.LogState) bool { return l.Topic == "" })
+	return slices.DeleteFunc(logs, func(l groups.LogState) bool { return l.Topic == "" })
 }
 
 // validatePosition returns the zero value if there is nothing to store.
-func (svc *Groups) validatePosition(ctx context.Context, out *GroupFetched, i int) coordinator.LogState {
+func (svc *Groups) validatePosition(ctx context.Context, out *GroupFetched, i int) groups.LogState {
 	p, known, offset := &out.Partitions[i], out.reads[i], out.Asked[i].Offset
-	state := coordinator.LogState{Partition: known.Partition, LeaderEpoch: fetch.EpochOf(p).LeaderEpoch}
+	state := groups.LogState{Partition: known.Partition, LeaderEpoch: fetch.EpochOf(p).LeaderEpoch}
 	switch {
 	case known.LeaderEpoch == 0 && offset > p.HighWatermark:
-		return coordinator.LogState{} // left to setBack
+		return groups.LogState{} // left to setBack
 	case known.LeaderEpoch != 0:
 		valid, err := svc.Positions.Validate(ctx, position.Position{
 			Topic: p.Topic, Partition: p.Partition, Offset: offset, LeaderEpoch: known.LeaderEpoch,
@@ -86,7 +86,7 @@ func (svc *Groups) validatePosition(ctx context.Context, out *GroupFetched, i in
 		if err != nil {
 			out.withhold(i, errcode.New(errcode.NotLeaderOrFollower,
 				"cannot validate the position in %s/%d; retry: %w", p.Topic, p.Partition, err))
-			return coordinator.LogState{}
+			return groups.LogState{}
 		}
 		if valid.Offset < offset {
 			state.LeaderEpoch, state.End = valid.LeaderEpoch, &valid.Offset

@@ -10,8 +10,8 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/position"
-	"github.com/wasmill/wasmill/core/consumergroup"
-	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/groupstate"
 	"github.com/wasmill/wasmill/core/errcode"
 )
 
@@ -46,10 +46,10 @@ type GroupFetched struct {
 	// Ending is how far the member has come in partitions that it gives up with its next question. It is to commit that before.
 	Ending []api.GroupOffset
 
-	reads    []*coordinator.Read // the group's state of the partitions in Asked
-	deleted  []api.GroupOffset   // how far the member has come in topics that are not there any more
-	begins   bool                // a partition is read from what is committed
-	unstable bool                // one is left out, as a transaction is about to decide what is committed
+	reads    []*groups.Read    // the group's state of the partitions in Asked
+	deleted  []api.GroupOffset // how far the member has come in topics that are not there any more
+	begins   bool              // a partition is read from what is committed
+	unstable bool              // one is left out, as a transaction is about to decide what is committed
 }
 
 // unstableWait is how long a fetch waits for records until it asks again whether a transaction has ended.
@@ -57,7 +57,7 @@ const unstableWait = 50 * time.Millisecond
 
 // FetchGroup implements broker.Broker.FetchGroup.
 func (svc *Groups) FetchGroup(ctx context.Context, f GroupFetch) (*GroupFetched, error) {
-	heartbeat := memberRequest(coordinator.Heartbeat, f.Group, &f.At)
+	heartbeat := memberRequest(groups.Heartbeat, f.Group, &f.At)
 	for until := time.Now().Add(f.Wait); ; {
 		is, err := svc.coordinate(ctx, heartbeat)
 		if err != nil {
@@ -87,11 +87,11 @@ func (svc *Groups) FetchGroup(ctx context.Context, f GroupFetch) (*GroupFetched,
 
 // assigned is what to fetch: each partition from where the member has come to since it has it, or else from what is committed.
 // Every time another one is the first, as the last may get less.
-func (f *GroupFetch) assigned(is *coordinator.Answer) *GroupFetched {
+func (f *GroupFetch) assigned(is *groups.Answer) *GroupFetched {
 	out := &GroupFetched{Generation: is.Generation}
-	reached := make(map[consumergroup.Partition]int64, len(f.At.Offsets))
+	reached := make(map[groupstate.Partition]int64, len(f.At.Offsets))
 	for _, o := range f.At.Offsets {
-		reached[consumergroup.Partition{Topic: o.Topic, Number: o.Partition}] = o.Offset
+		reached[groupstate.Partition{Topic: o.Topic, Number: o.Partition}] = o.Offset
 	}
 	left, first := f.MaxTotal, rand.IntN(max(1, len(is.Reads)))
 	for i := range is.Reads {
@@ -174,7 +174,7 @@ func (svc *Groups) fetchWhileSame(ctx context.Context, f *GroupFetch, out *Group
 	defer cancel()
 	defer context.AfterFunc(svc.Lifetime, cancel)()
 	ends := func() bool { return ctx.Err() != nil || svc.Lifetime.Err() != nil }
-	await := memberRequest(coordinator.Await, f.Group, &api.GroupPosition{Member: f.At.Member, Generation: out.Generation})
+	await := memberRequest(groups.Await, f.Group, &api.GroupPosition{Member: f.At.Member, Generation: out.Generation})
 	await.Wait = left
 	var over sync.WaitGroup
 	over.Go(func() {
@@ -243,7 +243,7 @@ func (svc *Groups) fetchBehindRemoved(ctx context.Context, asked []fetch.FetchPa
 // loss has cost the newest records of a relaxed topic, or a backup was restored. The group would pass over what is written there
 // from now on. A leader that has been replaced, and does not know it yet, may just seem to have lost records.
 func (svc *Groups) setBack(ctx context.Context, group string, out *GroupFetched) (lost bool, err error) {
-	var to []coordinator.Offset
+	var to []groups.Offset
 	for i := range out.Partitions {
 		p := &out.Partitions[i]
 		if !fetch.IsOutOfRange(p) {
@@ -258,13 +258,13 @@ func (svc *Groups) setBack(ctx context.Context, group string, out *GroupFetched)
 		}
 		svc.Logger.Warn("consumer group rewound: records that it had read were lost", "group", group, "topic", p.Topic, "partition", p.Partition,
 			"offset", out.Asked[i].Offset, "high_watermark", end)
-		to = append(to, coordinator.Offset{
-			Partition: consumergroup.Partition{Topic: p.Topic, Number: p.Partition}, Offset: min(end, max(out.reads[i].Offset, p.LogStartOffset)),
+		to = append(to, groups.Offset{
+			Partition: groupstate.Partition{Topic: p.Topic, Number: p.Partition}, Offset: min(end, max(out.reads[i].Offset, p.LogStartOffset)),
 		})
 	}
 	if len(to) == 0 {
 		return false, nil
 	}
-	_, err = svc.coordinate(ctx, &coordinator.Request{Do: coordinator.Reset, Group: group, Offsets: to})
+	_, err = svc.coordinate(ctx, &groups.Request{Do: groups.Reset, Group: group, Offsets: to})
 	return true, err
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/lease"
 	"github.com/wasmill/wasmill/core/broker/internal/position"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/consumergroup"
-	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/groupstate"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -66,14 +66,14 @@ type gapScanner struct {
 
 // scanPlace is where a scan starts.
 type scanPlace struct {
-	consumergroup.Partition
+	groupstate.Partition
 	topicID, view uint64
 	offset        int64
 }
 
 // gapScan is the scan after one committed offset.
 type gapScan struct {
-	commit coordinator.TopicOffset
+	commit groups.TopicOffset
 	from   scanPlace
 }
 
@@ -107,7 +107,7 @@ func (s *gapScanner) round(ctx context.Context) {
 			continue // maintenance reports it
 		}
 		for group, commits := range offsets {
-			var found []coordinator.TopicOffset
+			var found []groups.TopicOffset
 			for scans := range slices.Chunk(s.plan(ctx, commits), gapScanPartitions) {
 				found = append(found, s.scan(ctx, scans)...)
 			}
@@ -123,7 +123,7 @@ func (s *gapScanner) round(ctx context.Context) {
 }
 
 // plan returns the scans that can advance.
-func (s *gapScanner) plan(ctx context.Context, commits []coordinator.TopicOffset) (scans []gapScan) {
+func (s *gapScanner) plan(ctx context.Context, commits []groups.TopicOffset) (scans []gapScan) {
 	for _, o := range commits {
 		gap := o.Detail.Gap
 		from := scanPlace{o.Partition, o.TopicID, viewVersion(s.image, o.Topic), max(o.Offset.Offset, gap.End)}
@@ -147,7 +147,7 @@ func (s *gapScanner) plan(ctx context.Context, commits []coordinator.TopicOffset
 }
 
 // DeletedPartOfGap returns the end of the part of an offset's gap that is no longer in the log.
-func (svc *Groups) DeletedPartOfGap(ctx context.Context, o coordinator.Offset) (int64, error) {
+func (svc *Groups) DeletedPartOfGap(ctx context.Context, o groups.Offset) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, request.LookupWait)
 	defer cancel()
 	start, err := svc.Reader.ResolveOffset(ctx, o.Topic, o.Number, fetch.OffsetSpec{At: fetch.OffsetEarliest})
@@ -155,7 +155,7 @@ func (svc *Groups) DeletedPartOfGap(ctx context.Context, o coordinator.Offset) (
 }
 
 // scan runs one fetch, and returns the offsets whose gaps have changed.
-func (s *gapScanner) scan(ctx context.Context, scans []gapScan) (changed []coordinator.TopicOffset) {
+func (s *gapScanner) scan(ctx context.Context, scans []gapScan) (changed []groups.TopicOffset) {
 	ends := s.read(ctx, scans)
 	for i, scan := range scans {
 		o, old, gap := scan.commit, scan.commit.Detail.Gap, ends[i]
@@ -182,8 +182,8 @@ func (s *gapScanner) scan(ctx context.Context, scans []gapScan) (changed []coord
 }
 
 // read returns how far each scan has come, or the zero value if its partition is unavailable.
-func (s *gapScanner) read(ctx context.Context, scans []gapScan) []consumergroup.Gap {
-	gaps := make([]consumergroup.Gap, len(scans))
+func (s *gapScanner) read(ctx context.Context, scans []gapScan) []groupstate.Gap {
+	gaps := make([]groupstate.Gap, len(scans))
 	var req fetch.FetchRequest
 	for _, scan := range scans {
 		req.Partitions = append(req.Partitions, fetch.FetchPartition{
@@ -198,7 +198,7 @@ func (s *gapScanner) read(ctx context.Context, scans []gapScan) []consumergroup.
 	for i, scan := range scans {
 		p, from := &resp.Partitions[i], scan.from
 		log := fetch.EpochOf(p)
-		gap := consumergroup.Gap{End: from.offset, LogEpoch: log.LeaderEpoch, View: from.view}
+		gap := groupstate.Gap{End: from.offset, LogEpoch: log.LeaderEpoch, View: from.view}
 		switch {
 		case log.TopicID != from.topicID:
 		case p.Err == nil:

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
-	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/consume/groups"
 	"github.com/wasmill/wasmill/core/errcode"
 )
 
@@ -34,20 +34,20 @@ func (c *coordinators[C, Q, A]) Locate(ctx context.Context, names []string) (*ca
 
 // ServeKafka has one of the operations for Kafka clients carried out by the group's coordinator. With a
 // classicgroup.Refusal as the error, it returns the answer too.
-func (svc *Groups) ServeKafka(ctx context.Context, r *coordinator.Request) (*coordinator.Answer, error) {
+func (svc *Groups) ServeKafka(ctx context.Context, r *groups.Request) (*groups.Answer, error) {
 	return svc.serveKafka(ctx, r, svc.ask)
 }
 
 // ServeKafkaLocally is ServeKafka that does not forward. It fails with NOT_LEADER_OR_FOLLOWER unless this broker is the
 // coordinator.
-func (svc *Groups) ServeKafkaLocally(ctx context.Context, r *coordinator.Request) (*coordinator.Answer, error) {
+func (svc *Groups) ServeKafkaLocally(ctx context.Context, r *groups.Request) (*groups.Answer, error) {
 	return svc.serveKafka(ctx, r, svc.askLocally)
 }
 
 // groupAsker sends a request to the coordinator of a partition of the internal topic.
-type groupAsker func(context.Context, *catalog.TopicState, int32, *coordinator.Request) (*coordinator.Answer, error)
+type groupAsker func(context.Context, *catalog.TopicState, int32, *groups.Request) (*groups.Answer, error)
 
-func (svc *Groups) serveKafka(ctx context.Context, r *coordinator.Request, ask groupAsker) (*coordinator.Answer, error) {
+func (svc *Groups) serveKafka(ctx context.Context, r *groups.Request, ask groupAsker) (*groups.Answer, error) {
 	if err := CheckGroupID(r.Group); err != nil {
 		return nil, err
 	}
@@ -63,8 +63,8 @@ func (svc *Groups) serveKafka(ctx context.Context, r *coordinator.Request, ask g
 }
 
 // Describe returns a group as its coordinator sees it.
-func (svc *Groups) Describe(ctx context.Context, name string) (*coordinator.View, error) {
-	answer, err := svc.coordinate(ctx, &coordinator.Request{Do: coordinator.Describe, Group: name})
+func (svc *Groups) Describe(ctx context.Context, name string) (*groups.View, error) {
+	answer, err := svc.coordinate(ctx, &groups.Request{Do: groups.Describe, Group: name})
 	if err != nil {
 		return nil, err
 	}
@@ -72,9 +72,9 @@ func (svc *Groups) Describe(ctx context.Context, name string) (*coordinator.View
 }
 
 // Led lists the groups that this broker coordinates, without their members.
-func (svc *Groups) Led(ctx context.Context) (all []coordinator.View, _ error) {
+func (svc *Groups) Led(ctx context.Context) (all []groups.View, _ error) {
 	for c := range svc.led {
-		answer, err := c.Serve(ctx, &coordinator.Request{Do: coordinator.List})
+		answer, err := c.Serve(ctx, &groups.Request{Do: groups.List})
 		if err != nil {
 			return nil, err
 		}
@@ -85,9 +85,9 @@ func (svc *Groups) Led(ctx context.Context) (all []coordinator.View, _ error) {
 
 // Partitions returns the partition counts of topics and views, with 0 for those that do not exist. It gets the newest
 // metadata before it reports fewer partitions than a caller expects.
-func (svc *Groups) Partitions(ctx context.Context, expected []coordinator.Offset) (func(string) int32, error) {
+func (svc *Groups) Partitions(ctx context.Context, expected []groups.Offset) (func(string) int32, error) {
 	count := func(name string) int32 { return groupTopics{svc.Meta.Image}.Topic(name).Partitions }
-	if slices.ContainsFunc(expected, func(o coordinator.Offset) bool { return o.Number >= count(o.Topic) }) {
+	if slices.ContainsFunc(expected, func(o groups.Offset) bool { return o.Number >= count(o.Topic) }) {
 		return count, svc.Fresh.Refresh(ctx)
 	}
 	return count, nil
@@ -95,9 +95,9 @@ func (svc *Groups) Partitions(ctx context.Context, expected []coordinator.Offset
 
 // repeatable reports whether a request may be sent again when its answer is lost. A delayed copy of a Kafka commit
 // would overwrite a later one.
-func repeatable(do coordinator.Do) bool {
-	return !slices.Contains([]coordinator.Do{
-		coordinator.Reset, coordinator.Delete, coordinator.StoreOffsets, coordinator.DeleteOffsets,
-		coordinator.ClassicJoin, coordinator.Remove, coordinator.Reconcile, coordinator.Configure,
+func repeatable(do groups.Do) bool {
+	return !slices.Contains([]groups.Do{
+		groups.Reset, groups.Delete, groups.StoreOffsets, groups.DeleteOffsets,
+		groups.ClassicJoin, groups.Remove, groups.Reconcile, groups.Configure,
 	}, do)
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
-	"github.com/wasmill/wasmill/core/consumergroup"
-	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/groupstate"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -47,7 +47,7 @@ func (svc *Groups) JoinGroup(ctx context.Context, group string, join api.GroupJo
 	return &api.GroupPosition{Member: r.Member, Generation: answer.Generation, Offsets: []api.GroupOffset{}}, nil
 }
 
-func joinRequest(group string, join *api.GroupJoin) (*coordinator.Request, error) {
+func joinRequest(group string, join *api.GroupJoin) (*groups.Request, error) {
 	if join.Member == "" {
 		join.Member = strings.ToLower(rand.Text())
 	}
@@ -57,12 +57,12 @@ func joinRequest(group string, join *api.GroupJoin) (*coordinator.Request, error
 	if err := metadata.CheckName(errcode.InvalidGroupID, "member", join.Member); err != nil {
 		return nil, err
 	}
-	spec := &consumergroup.Spec{Rack: join.Rack, Topics: slices.Compact(slices.Sorted(slices.Values(join.Topics)))}
-	if n := len(spec.Topics); n == 0 || n > consumergroup.MaxTopics || len(join.Rack) > 255 {
-		return nil, errcode.New(errcode.InvalidRequest, "join consumer group %q: specify 1 to %d topics, and a rack of 255 bytes at most", group, consumergroup.MaxTopics)
+	spec := &groupstate.Spec{Rack: join.Rack, Topics: slices.Compact(slices.Sorted(slices.Values(join.Topics)))}
+	if n := len(spec.Topics); n == 0 || n > groupstate.MaxTopics || len(join.Rack) > 255 {
+		return nil, errcode.New(errcode.InvalidRequest, "join consumer group %q: specify 1 to %d topics, and a rack of 255 bytes at most", group, groupstate.MaxTopics)
 	}
-	assignor := consumergroup.Assignor(join.Assignor)
-	if assignor != "" && assignor != consumergroup.Sticky && assignor != consumergroup.Range {
+	assignor := groupstate.Assignor(join.Assignor)
+	if assignor != "" && assignor != groupstate.Sticky && assignor != groupstate.Range {
 		return nil, errcode.New(errcode.InvalidRequest, "join consumer group %q: unknown assignor %.40q; use sticky or range", group, join.Assignor)
 	}
 	for _, timeout := range []struct {
@@ -74,7 +74,7 @@ func joinRequest(group string, join *api.GroupJoin) (*coordinator.Request, error
 		{"session_timeout_ms", join.SessionTimeoutMS, &spec.SessionTimeout, defaultSessionTimeout, minSessionTimeout},
 		{"rebalance_timeout_ms", join.RebalanceTimeoutMS, &spec.RebalanceTimeout, defaultRebalanceTimeout, time.Second},
 	} {
-		switch least, most := timeout.least.Milliseconds(), coordinator.MaxSession.Milliseconds(); {
+		switch least, most := timeout.least.Milliseconds(), groups.MaxSession.Milliseconds(); {
 		case timeout.ms == 0:
 			*timeout.to = timeout.usual
 		case timeout.ms < least || timeout.ms > most:
@@ -83,7 +83,7 @@ func joinRequest(group string, join *api.GroupJoin) (*coordinator.Request, error
 			*timeout.to = time.Duration(timeout.ms) * time.Millisecond
 		}
 	}
-	return &coordinator.Request{Do: coordinator.Join, Group: group, Member: join.Member, Spec: spec, Assignor: assignor}, nil
+	return &groups.Request{Do: groups.Join, Group: group, Member: join.Member, Spec: spec, Assignor: assignor}, nil
 }
 
 // CommitGroup implements broker.Broker.CommitGroup.
@@ -94,28 +94,28 @@ func (svc *Groups) CommitGroup(ctx context.Context, group string, at api.GroupPo
 
 // LeaveGroup implements broker.Broker.LeaveGroup.
 func (svc *Groups) LeaveGroup(ctx context.Context, group string, at api.GroupPosition) error {
-	_, err := svc.coordinate(ctx, memberRequest(coordinator.Leave, group, &at))
+	_, err := svc.coordinate(ctx, memberRequest(groups.Leave, group, &at))
 	if errcode.Is(err, errcode.UnknownMemberID) || errcode.Is(err, errcode.GroupIDNotFound) {
 		return nil
 	}
 	return err
 }
 
-func memberRequest(do coordinator.Do, group string, at *api.GroupPosition) *coordinator.Request {
-	return &coordinator.Request{Do: do, Group: group, Member: at.Member, Generation: at.Generation}
+func memberRequest(do groups.Do, group string, at *api.GroupPosition) *groups.Request {
+	return &groups.Request{Do: do, Group: group, Member: at.Member, Generation: at.Generation}
 }
 
 // offsetsRequest is memberRequest with the offsets of the position.
-func offsetsRequest(do coordinator.Do, group string, at *api.GroupPosition) *coordinator.Request {
+func offsetsRequest(do groups.Do, group string, at *api.GroupPosition) *groups.Request {
 	r := memberRequest(do, group, at)
 	for _, o := range at.Offsets {
-		r.Offsets = append(r.Offsets, coordinator.Offset{Partition: consumergroup.Partition{Topic: o.Topic, Number: o.Partition}, Offset: o.Offset})
+		r.Offsets = append(r.Offsets, groups.Offset{Partition: groupstate.Partition{Topic: o.Topic, Number: o.Partition}, Offset: o.Offset})
 	}
 	return r
 }
 
 // unknownMember is err, which for a member of a group that is not there says what to do.
-func unknownMember(r *coordinator.Request, err error) error {
+func unknownMember(r *groups.Request, err error) error {
 	if errcode.Is(err, errcode.GroupIDNotFound) {
 		return errcode.New(errcode.UnknownMemberID, "there is no consumer group %q, and so no member %q in it; join first", r.Group, r.Member)
 	}

@@ -6,29 +6,29 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
-	"github.com/wasmill/wasmill/core/consumergroup"
-	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/cluster/witness"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/groupstate"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/witness"
+	"github.com/wasmill/wasmill/core/storage/partition"
 )
 
 // Groups are the coordinators of consumer groups.
 type Groups struct {
-	coordinators[*coordinator.Coordinator, coordinator.Request, coordinator.Answer]
+	coordinators[*groups.Coordinator, groups.Request, groups.Answer]
 }
 
 // NewGroups creates the coordinators and registers them with h.
 func NewGroups(h *Host) *Groups {
 	svc := new(Groups)
 	svc.topic = catalog.GroupsTopic
-	svc.start = func(p *partition.Partition, logger *slog.Logger) *coordinator.Coordinator {
-		c := coordinator.New(p, groupTopics{h.Meta.Image}, logger)
+	svc.start = func(p *partition.Partition, logger *slog.Logger) *groups.Coordinator {
+		c := groups.New(p, groupTopics{h.Meta.Image}, logger)
 		c.UseBudget(h.StateBudget)
 		return c
 	}
-	svc.question = func(r *coordinator.Request) remote.Question {
+	svc.question = func(r *groups.Request) remote.Question {
 		return remote.Question{Wait: r.Wait, Repeatable: repeatable(r.Do)}
 	}
 	svc.register(h)
@@ -38,18 +38,18 @@ func NewGroups(h *Host) *Groups {
 // groupTopics are the topics as consumer groups see them.
 type groupTopics struct{ image func() *metadata.Image }
 
-// Topic implements consumergroup.Topics.
-func (g groupTopics) Topic(name string) consumergroup.Topic {
+// Topic implements groupstate.Topics.
+func (g groupTopics) Topic(name string) groupstate.Topic {
 	image := g.image()
-	is := consumergroup.Topic{AsOf: image.Version()}
+	is := groupstate.Topic{AsOf: image.Version()}
 	if t := sourceIn(image, name); t != nil {
 		is.ID, is.Partitions = uint64(t.ID), t.Partitions
 	}
 	return is
 }
 
-// Rack implements consumergroup.Topics: it is that of the preferred leader, from which records are read.
-func (g groupTopics) Rack(p consumergroup.Partition) string {
+// Rack implements groupstate.Topics: it is that of the preferred leader, from which records are read.
+func (g groupTopics) Rack(p groupstate.Partition) string {
 	image := g.image()
 	if t := sourceIn(image, p.Topic); t != nil && p.Number < t.Partitions {
 		if a := image.Assignment(t, p.Number); len(a.Replicas) > 0 {
@@ -76,9 +76,9 @@ func sourceIn(image *metadata.Image, name string) *metadata.Topic {
 }
 
 // coordinate has a request carried out by the broker that coordinates its group.
-func (svc *Groups) coordinate(ctx context.Context, r *coordinator.Request) (*coordinator.Answer, error) {
+func (svc *Groups) coordinate(ctx context.Context, r *groups.Request) (*groups.Answer, error) {
 	find := svc.find
-	if r.Do == coordinator.Join || r.Do == coordinator.Reset {
+	if r.Do == groups.Join || r.Do == groups.Reset {
 		find = svc.open
 	}
 	t, err := find(ctx)

@@ -13,8 +13,8 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
-	"github.com/wasmill/wasmill/core/consumergroup"
-	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/groupstate"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 )
@@ -184,8 +184,8 @@ func TestGroupBehindALostEnd(t *testing.T) {
 	brokertest.MakeTopic(t, b, "orders", 1)
 	brokertest.Put(t, b, "orders", 0, "a0", "a1")
 	x := joinAs(t, b, "g", "x", "orders")
-	beyond := coordinator.Offset{Partition: consumergroup.Partition{Topic: "orders"}, Offset: 50}
-	if _, err := b.Parts.Consumers.Coordinate(t.Context(), &coordinator.Request{Do: coordinator.Reset, Group: "g", Offsets: []coordinator.Offset{beyond}}); err != nil {
+	beyond := groups.Offset{Partition: groupstate.Partition{Topic: "orders"}, Offset: 50}
+	if _, err := b.Parts.Consumers.Coordinate(t.Context(), &groups.Request{Do: groups.Reset, Group: "g", Offsets: []groups.Offset{beyond}}); err != nil {
 		t.Fatal(err)
 	}
 	x.expect(0)

@@ -7,7 +7,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
@@ -17,10 +16,11 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/consumergroup"
-	"github.com/wasmill/wasmill/core/controller"
-	"github.com/wasmill/wasmill/core/coordinator"
-	"github.com/wasmill/wasmill/core/internal/coordination/statebudget"
+	"github.com/wasmill/wasmill/core/cluster/controller"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/groupstate"
+	"github.com/wasmill/wasmill/core/consume/statebudget"
+	"github.com/wasmill/wasmill/core/guard/admission"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -69,7 +69,7 @@ func (h *Host) logEnds() func(ctx context.Context, topic string) []api.Partition
 // If withEpochs is set, logs has the epoch of each offset.
 func (h *Host) offsetsAt(
 	ctx context.Context, topic string, numbers []int32, spec fetch.OffsetSpec, withEpochs bool,
-) (offsets []coordinator.Offset, logs []coordinator.LogState, err error) {
+) (offsets []groups.Offset, logs []groups.LogState, err error) {
 	t, _, err := h.Catalog.Source(topic)
 	if h.Fresh.MayKnow(ctx, &err, topic) {
 		t, _, err = h.Catalog.Source(topic)
@@ -85,14 +85,14 @@ func (h *Host) offsetsAt(
 			numbers = append(numbers, number)
 		}
 	}
-	offsets = make([]coordinator.Offset, len(numbers))
+	offsets = make([]groups.Offset, len(numbers))
 	if withEpochs {
-		logs = make([]coordinator.LogState, len(numbers))
+		logs = make([]groups.LogState, len(numbers))
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(request.AppendParallelism)
 	for i, number := range numbers {
-		offsets[i] = coordinator.Offset{Partition: consumergroup.Partition{Topic: topic, Number: number}}
+		offsets[i] = groups.Offset{Partition: groupstate.Partition{Topic: topic, Number: number}}
 		g.Go(func() (err error) {
 			if logs == nil {
 				offsets[i].Offset, err = h.Reader.ResolveOffset(ctx, topic, number, spec)
@@ -100,7 +100,7 @@ func (h *Host) offsetsAt(
 			}
 			at, err := h.Positions.Resolve(ctx, topic, number, spec)
 			offsets[i].Offset = at.Offset
-			logs[i] = coordinator.LogState{Partition: offsets[i].Partition, TopicID: at.TopicID, LeaderEpoch: at.LeaderEpoch}
+			logs[i] = groups.LogState{Partition: offsets[i].Partition, TopicID: at.TopicID, LeaderEpoch: at.LeaderEpoch}
 			return err
 		})
 	}

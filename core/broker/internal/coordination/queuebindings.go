@@ -7,37 +7,37 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/consume/queues"
+	"github.com/wasmill/wasmill/core/consume/queuestate"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
 )
 
 // A queue acts with the permissions that its author had on one source and one dead-letter topic. While permissions are
 // enforced, it therefore ignores whatever takes their names later, until it is set, and so authorized, again.
-var _ dispatch.Bindings = queueTopics{}
+var _ queues.Bindings = queueTopics{}
 
 // missingTopicID is recorded for a dead-letter topic that was deleted before its id was known. No topic has it.
 const missingTopicID = math.MaxInt64
 
-// BoundSource implements dispatch.Bindings.
-func (t queueTopics) BoundSource(q *queue.Queue) (queue.Source, error) {
+// BoundSource implements queues.Bindings.
+func (t queueTopics) BoundSource(q *queuestate.Queue) (queuestate.Source, error) {
 	image := t.Meta.Image()
 	now := queueSourceIn(image, q.Topic)
 	if !t.EnforcesAccess || !q.Outdated(now) || now.ID == q.Source.ID && !createdSince(image.View(q.Topic), q) {
 		return now, nil
 	}
-	return queue.Source{AsOf: now.AsOf}, errcode.New(errcode.AuthorizationFailed,
+	return queuestate.Source{AsOf: now.AsOf}, errcode.New(errcode.AuthorizationFailed,
 		"%q is no longer the topic or view that the queue was set on; set the queue again to read it", q.Topic)
 }
 
 // createdSince reports whether v, which may be nil, was created after the view that a queue reads was deleted.
-func createdSince(v *metadata.View, q *queue.Queue) bool {
+func createdSince(v *metadata.View, q *queuestate.Queue) bool {
 	return v != nil && v.FirstVersion > q.Source.View
 }
 
-// DeadLetterID implements dispatch.Bindings.
+// DeadLetterID implements queues.Bindings.
 func (t queueTopics) DeadLetterID(ctx context.Context, topic string) uint64 {
 	if !t.EnforcesAccess {
 		return 0
@@ -53,8 +53,8 @@ func (t queueTopics) DeadLetterID(ctx context.Context, topic string) uint64 {
 	return missingTopicID
 }
 
-// WriteBound implements dispatch.Bindings.
-func (t queueTopics) WriteBound(ctx context.Context, config queue.Config, letter record.Record) error {
+// WriteBound implements queues.Bindings.
+func (t queueTopics) WriteBound(ctx context.Context, config queuestate.Config, letter record.Record) error {
 	if !t.EnforcesAccess {
 		return t.Write(ctx, config.DeadLetterTopic, letter)
 	}
@@ -62,7 +62,7 @@ func (t queueTopics) WriteBound(ctx context.Context, config queue.Config, letter
 }
 
 // queueProblem returns what keeps a queue from delivering records or writing dead letters until it is set again, or "".
-func (h *Host) queueProblem(v *dispatch.View) string {
+func (h *Host) queueProblem(v *queues.View) string {
 	if v.Detached != "" || !h.EnforcesAccess || v.DeadLetterID == 0 {
 		return v.Detached
 	}
@@ -73,7 +73,7 @@ func (h *Host) queueProblem(v *dispatch.View) string {
 }
 
 // stallProblem returns why a queue has stopped, or will stop, at its limit of pending records, or "".
-func (h *Host) stallProblem(v *dispatch.View) string {
+func (h *Host) stallProblem(v *queues.View) string {
 	switch {
 	case v.DeadLetterTopic != "" && h.Meta.Image().Topic(v.DeadLetterTopic) == nil:
 		return fmt.Sprintf("the dead-letter topic %q does not exist, and deliveries stop when dead records fill the queue; "+

@@ -12,11 +12,11 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/coordinator"
-	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/queues"
+	"github.com/wasmill/wasmill/core/consume/queuestate"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/queue"
 )
 
 const (
@@ -25,17 +25,17 @@ const (
 	deliveryMargin = 24 * time.Hour
 )
 
-var _ dispatch.DelayLimits = queueTopics{}
+var _ queues.DelayLimits = queueTopics{}
 
-// MaxDelay implements dispatch.DelayLimits.
-func (t queueTopics) MaxDelay(q *queue.Queue) time.Duration {
+// MaxDelay implements queues.DelayLimits.
+func (t queueTopics) MaxDelay(q *queuestate.Queue) time.Duration {
 	return maxDelayIn(sourceIn(t.Meta.Image(), q.Topic))
 }
 
 // maxDelayIn returns the longest delay that the settings of a topic, which may be nil, let a record outlast.
 func maxDelayIn(t *metadata.Topic) time.Duration {
 	if t == nil {
-		return dispatch.MaxDelay
+		return queues.MaxDelay
 	}
 	limit, _ := delayLimit(t)
 	return limit
@@ -50,9 +50,9 @@ func delayLimit(t *metadata.Topic) (limit time.Duration, conflict string) {
 	case err == nil && config.RetentionBytes != metadata.Unlimited:
 		return 0, "a size limit can delete delayed jobs before they are due; use retention.bytes=-1"
 	case err != nil || config.Retention == metadata.Unlimited:
-		return dispatch.MaxDelay, ""
+		return queues.MaxDelay, ""
 	}
-	return min(max(config.Retention-deliveryMargin, config.Retention/2), dispatch.MaxDelay), ""
+	return min(max(config.Retention-deliveryMargin, config.Retention/2), queues.MaxDelay), ""
 }
 
 func checkDueHeader(name string) error {
@@ -64,7 +64,7 @@ func checkDueHeader(name string) error {
 }
 
 // prepareDueHeader checks the due header of a request that sets a queue, and notes it in the topic.
-func (svc *Queues) prepareDueHeader(ctx context.Context, r *dispatch.Request) error {
+func (svc *Queues) prepareDueHeader(ctx context.Context, r *queues.Request) error {
 	t := sourceIn(svc.Meta.Image(), r.Config.Topic)
 	if t != nil && r.Config.DueHeader != "" {
 		if _, conflict := delayLimit(t); conflict != "" {
@@ -83,7 +83,7 @@ func (svc *Queues) prepareDueHeader(ctx context.Context, r *dispatch.Request) er
 
 // noteFollowed sets Topic.HoldsDelayedJobs for a topic that a queue has followed after it was set. A failure must not stop the
 // queue, so the next read retries.
-func (t queueTopics) noteFollowed(ctx context.Context, q *queue.Queue, topic *metadata.Topic) {
+func (t queueTopics) noteFollowed(ctx context.Context, q *queuestate.Queue, topic *metadata.Topic) {
 	if q.DueHeader == "" || topic.HoldsDelayedJobs {
 		return
 	}
@@ -96,8 +96,8 @@ func (t queueTopics) noteFollowed(ctx context.Context, q *queue.Queue, topic *me
 
 // protectUnreadJobs refuses to change or remove the due header of a queue with unread records, which may be delayed jobs.
 // The coordinator protects the jobs that it has read.
-func (svc *Queues) protectUnreadJobs(ctx context.Context, r *dispatch.Request) error {
-	answer, err := svc.askQueue(ctx, &dispatch.Request{Do: dispatch.Describe, Queue: r.Queue})
+func (svc *Queues) protectUnreadJobs(ctx context.Context, r *queues.Request) error {
+	answer, err := svc.askQueue(ctx, &queues.Request{Do: queues.Describe, Queue: r.Queue})
 	if errcode.Is(err, errcode.UnknownQueue) {
 		return nil
 	}
@@ -117,7 +117,7 @@ func (svc *Queues) protectUnreadJobs(ctx context.Context, r *dispatch.Request) e
 }
 
 // storedRange has the first offset and the end of each partition of a topic.
-type storedRange struct{ starts, ends []coordinator.Offset }
+type storedRange struct{ starts, ends []groups.Offset }
 
 func (svc *Queues) storedRange(ctx context.Context, topic string) (storedRange, error) {
 	starts, _, startErr := svc.offsetsAt(ctx, topic, nil, fetch.OffsetSpec{At: fetch.OffsetEarliest}, false)
@@ -126,7 +126,7 @@ func (svc *Queues) storedRange(ctx context.Context, topic string) (storedRange, 
 }
 
 // hasUnread reports whether a queue has not read all records of the range.
-func (r storedRange) hasUnread(v *dispatch.View) bool {
+func (r storedRange) hasUnread(v *queues.View) bool {
 	for partition, end := range r.ends {
 		var next int64
 		if partition < len(v.Progress) {
@@ -143,7 +143,7 @@ func (r storedRange) hasUnread(v *dispatch.View) bool {
 }
 
 // retentionConflict returns why the settings of a topic could delete jobs of a queue before they are due, or "".
-func retentionConflict(t *metadata.Topic, v *dispatch.View) string {
+func retentionConflict(t *metadata.Topic, v *queues.View) string {
 	if v.DueHeader == "" || uint64(t.ID) != v.TopicID {
 		return ""
 	}
@@ -156,14 +156,14 @@ func retentionConflict(t *metadata.Topic, v *dispatch.View) string {
 }
 
 // delayProblem returns what endangers or blocks the delayed jobs of a queue, or "". t is its topic, or nil.
-func delayProblem(t *metadata.Topic, v *dispatch.View) string {
+func delayProblem(t *metadata.Topic, v *queues.View) string {
 	var problems []string
 	if t != nil {
 		problems = append(problems, retentionConflict(t, v))
 	}
 	if v.TimersFull {
 		problems = append(problems, fmt.Sprintf("the queue stops at the next delayed job, because it holds %d or its coordinator "+
-			"lacks memory; wait until jobs are due, use more queues, or raise coordinator-memory-bytes", queue.MaxTimers))
+			"lacks memory; wait until jobs are due, use more queues, or raise coordinator-memory-bytes", queuestate.MaxTimers))
 	}
 	if v.Delays.Invalid > 0 {
 		problems = append(problems, fmt.Sprintf("jobs with a malformed or excessive due time are not delivered (%d); set the "+
@@ -210,7 +210,7 @@ func (svc *Queues) endangeredQueue(ctx context.Context, t *metadata.Topic) (name
 			continue
 		}
 		if v.TopicID != uint64(t.ID) { // it will read the restored or recreated topic from its start
-			v = &dispatch.View{Name: v.Name}
+			v = &queues.View{Name: v.Name}
 		}
 		if v.Delays.Waiting > 0 {
 			if conflict := retentionConflict(t, v); conflict != "" {

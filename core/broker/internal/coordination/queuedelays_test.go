@@ -10,8 +10,8 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
+	"github.com/wasmill/wasmill/core/consume/queuestate"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 )
@@ -73,7 +73,7 @@ func TestDelayedJobsInAViewAndBehindTransactions(t *testing.T) {
 	if early := time.Until(due); early > 0 {
 		t.Errorf("delivered %v early", early)
 	}
-	w.must(w.settle(queue.Ack, "edited"))
+	w.must(w.settle(queuestate.Ack, "edited"))
 	w.await(api.QueueBacklog{Total: 1, Delayed: 1})
 
 	w.must(b.DeleteView(t.Context(), "some", nil))
@@ -160,7 +160,7 @@ func TestDueHeaderOutlastsUnreadJobs(t *testing.T) {
 	without := api.QueueSpec{Topic: "jobs"}
 	brokertest.WantCode(t, "behind a ready record", w.set(without), errcode.InvalidRequest)
 	w.expect("ready#1")
-	w.must(w.settle(queue.Ack, "ready"))
+	w.must(w.settle(queuestate.Ack, "ready"))
 	w.await(api.QueueBacklog{Total: 1, Delayed: 1})
 	brokertest.WantCode(t, "with a timer", w.set(without), errcode.InvalidRequest)
 	w.must(second(b.DeleteRecords(t.Context(), "jobs", 0, 2)))

@@ -10,10 +10,10 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
+	"github.com/wasmill/wasmill/core/consume/queuestate"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
-	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/record/hopcount"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
@@ -92,14 +92,14 @@ func TestDeadLettersAreWhole(t *testing.T) {
 			w.must(second(b.ProduceRecords(ctx, "jobs", []broker.InputRecord{{Record: job}})))
 			if c.writer != "derivation" && c.writer != "pipeline" {
 				w.next()
-				w.must(w.settle(queue.Reject, "last"))
+				w.must(w.settle(queuestate.Reject, "last"))
 			}
 			newWorker(t, b, "letters", api.QueueSpec{Topic: "failed"}).expectWhole(job)
 		})
 	}
 }
 
-// The coordinator keeps a record pending after any such error: see dispatch.TestDeadLetterOutlastsFailures.
+// The coordinator keeps a record pending after any such error: see queues.TestDeadLetterOutlastsFailures.
 func TestUnstoredDeadLetterIsAnError(t *testing.T) {
 	b, ctx := brokertest.Start(t, broker.Options{}), t.Context()
 	brokertest.MakeTopic(t, b, "filtered", 1)
@@ -160,7 +160,7 @@ func TestQueueTransformsRemotePartitions(t *testing.T) {
 		job.Key = nil // the letters alternate between the partitions
 		w.must(second(b.ProduceRecords(ctx, "jobs", []broker.InputRecord{{Record: job, Partition: number}})))
 		w.next()
-		w.must(w.settle(queue.Reject, "last"))
+		w.must(w.settle(queuestate.Reject, "last"))
 		job.Value = job.Value[:len(job.Value)-2] // the view and the pipeline each remove a byte
 		letters.expectWhole(job)
 	}

@@ -15,11 +15,11 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
-	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/consume/queues"
+	"github.com/wasmill/wasmill/core/consume/queuestate"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/queue"
+	"github.com/wasmill/wasmill/core/storage/partition"
 )
 
 const (
@@ -35,36 +35,36 @@ const lossProblemAge = 24 * time.Hour
 
 // Queues are the coordinators of work queues.
 type Queues struct {
-	coordinators[*dispatch.Coordinator, dispatch.Request, dispatch.Answer]
+	coordinators[*queues.Coordinator, queues.Request, queues.Answer]
 }
 
 // NewQueues creates the coordinators and registers them with h.
 func NewQueues(h *Host) *Queues {
 	svc := new(Queues)
 	svc.topic = catalog.QueuesTopic
-	svc.start = func(p *partition.Partition, _ *slog.Logger) *dispatch.Coordinator {
-		c := dispatch.New(h.Lifetime, p, queueTopics{h}, h.Answers)
+	svc.start = func(p *partition.Partition, _ *slog.Logger) *queues.Coordinator {
+		c := queues.New(h.Lifetime, p, queueTopics{h}, h.Answers)
 		c.LimitState(h.StateBudget.Account())
 		return c
 	}
-	svc.question = func(r *dispatch.Request) remote.Question {
-		return remote.Question{Wait: r.Want.Wait, Repeatable: r.Do != dispatch.Delete && r.Do != dispatch.Seek}
+	svc.question = func(r *queues.Request) remote.Question {
+		return remote.Question{Wait: r.Want.Wait, Repeatable: r.Do != queues.Delete && r.Do != queues.Seek}
 	}
-	svc.pack = func(r *dispatch.Request, a *dispatch.Answer) {
+	svc.pack = func(r *queues.Request, a *queues.Answer) {
 		if r.Want.Lease != 0 { // the broker that asks serves share groups, and so knows the form
 			a.Pack()
 		}
 	}
-	svc.unpack = (*dispatch.Answer).Unpack
+	svc.unpack = (*queues.Answer).Unpack
 	svc.register(h)
 	return svc
 }
 
 // askQueue has a request carried out by the broker that coordinates its queue.
-func (svc *Queues) askQueue(ctx context.Context, r *dispatch.Request) (*dispatch.Answer, error) {
+func (svc *Queues) askQueue(ctx context.Context, r *queues.Request) (*queues.Answer, error) {
 	t, err := svc.find(ctx)
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) {
-		err = dispatch.Unknown(r.Queue)
+		err = queues.Unknown(r.Queue)
 	}
 	if err != nil {
 		return nil, err
@@ -83,7 +83,7 @@ func checkRange(field string, n, least, most int64) error {
 func checkLease(ms int64) error { return checkRange("lease_ms", ms, minLeaseMS, maxLeaseMS) }
 
 // Receive implements broker.Broker.Receive.
-func (svc *Queues) Receive(ctx context.Context, name string, want dispatch.Want) (*dispatch.Received, error) {
+func (svc *Queues) Receive(ctx context.Context, name string, want queues.Want) (*queues.Received, error) {
 	if want.Wait < 0 {
 		return nil, errcode.New(errcode.InvalidRequest, "wait_ms must not be negative")
 	}
@@ -91,26 +91,26 @@ func (svc *Queues) Receive(ctx context.Context, name string, want dispatch.Want)
 		return nil, err
 	}
 	want.MaxRecords = max(want.MaxRecords, 1)
-	switch answer, err := svc.askQueue(ctx, &dispatch.Request{Do: dispatch.Receive, Queue: name, Want: want}); {
+	switch answer, err := svc.askQueue(ctx, &queues.Request{Do: queues.Receive, Queue: name, Want: want}); {
 	case err == nil:
 		return &answer.Received, nil
 	case ctx.Err() != nil:
-		return &dispatch.Received{}, nil
+		return &queues.Received{}, nil
 	default:
 		return nil, err
 	}
 }
 
 // UndoReceive implements broker.Broker.UndoReceive.
-func (svc *Queues) UndoReceive(ctx context.Context, name string, got *dispatch.Received) {
-	if _, err := svc.askQueue(context.WithoutCancel(ctx), &dispatch.Request{Do: dispatch.Settle, Queue: name, Action: queue.Undo, Receipts: got.Receipts()}); err != nil {
+func (svc *Queues) UndoReceive(ctx context.Context, name string, got *queues.Received) {
+	if _, err := svc.askQueue(context.WithoutCancel(ctx), &queues.Request{Do: queues.Settle, Queue: name, Action: queuestate.Undo, Receipts: got.Receipts()}); err != nil {
 		svc.Logger.Warn("records that were not sent stay leased", "queue", name, "error", err)
 	}
 }
 
 // Settle implements broker.Broker.Settle.
-func (svc *Queues) Settle(ctx context.Context, name string, action queue.Action, s api.QueueSettle) error {
-	if s.Receipts == nil || s.DelayMS != 0 && action != queue.Nack || s.LeaseMS != 0 && action != queue.Extend {
+func (svc *Queues) Settle(ctx context.Context, name string, action queuestate.Action, s api.QueueSettle) error {
+	if s.Receipts == nil || s.DelayMS != 0 && action != queuestate.Nack || s.LeaseMS != 0 && action != queuestate.Extend {
 		return errcode.New(errcode.InvalidRequest,
 			"the request needs a list of receipts; delay_ms is valid only for nack, and lease_ms only for extend")
 	}
@@ -119,24 +119,24 @@ func (svc *Queues) Settle(ctx context.Context, name string, action queue.Action,
 	if err != nil {
 		return err
 	}
-	receipts := make([]queue.Receipt, len(s.Receipts))
+	receipts := make([]queuestate.Receipt, len(s.Receipts))
 	for i, text := range s.Receipts {
-		if receipts[i], err = queue.ParseReceipt(text); err != nil {
+		if receipts[i], err = queuestate.ParseReceipt(text); err != nil {
 			return err
 		}
 	}
-	answer, err := svc.askQueue(ctx, &dispatch.Request{Do: dispatch.Settle, Queue: name, Action: action, Receipts: receipts, ForMS: max(s.DelayMS, s.LeaseMS)})
+	answer, err := svc.askQueue(ctx, &queues.Request{Do: queues.Settle, Queue: name, Action: action, Receipts: receipts, ForMS: max(s.DelayMS, s.LeaseMS)})
 	if err != nil || len(answer.Invalid) == 0 {
 		return err
 	}
 	return errcode.New(errcode.InvalidRecordState,
 		"queue %q: %d of %d receipts are no longer valid because their records were settled, abandoned or redelivered; if work takes longer than the lease, extend it",
-		name, len(answer.Invalid), len(receipts)).With("receipts", shape.Convert(answer.Invalid, queue.Receipt.String))
+		name, len(answer.Invalid), len(receipts)).With("receipts", shape.Convert(answer.Invalid, queuestate.Receipt.String))
 }
 
 // QueueConditions are what PutQueue requires.
 type QueueConditions struct {
-	Expected *uint64 // as in dispatch.Request
+	Expected *uint64 // as in queues.Request
 	// Allow is called after the names in the spec are resolved, so that the permissions cover the topics and views that the queue is
 	// bound to.
 	Allow func() error
@@ -146,7 +146,7 @@ type QueueConditions struct {
 func (svc *Queues) PutQueue(
 	ctx context.Context, name string, spec api.QueueSpec, start fetch.OffsetSpec, only QueueConditions,
 ) (q *api.Queue, created bool, err error) {
-	r := &dispatch.Request{Do: dispatch.Put, Queue: name, Expected: only.Expected}
+	r := &queues.Request{Do: queues.Put, Queue: name, Expected: only.Expected}
 	if r.Config, err = queueConfig(name, spec); err != nil {
 		return nil, false, err
 	}
@@ -178,11 +178,11 @@ func (svc *Queues) PutQueue(
 	return &svc.queueShapes(ctx, answer.Queues)[0], answer.Created, nil
 }
 
-func queueConfig(name string, spec api.QueueSpec) (queue.Config, error) {
+func queueConfig(name string, spec api.QueueSpec) (queuestate.Config, error) {
 	if spec.Topic == "" {
-		return queue.Config{}, errcode.New(errcode.InvalidRequest, "queue %.255q: topic is missing; name the topic or view that it reads, also when changing other settings", name)
+		return queuestate.Config{}, errcode.New(errcode.InvalidRequest, "queue %.255q: topic is missing; name the topic or view that it reads, also when changing other settings", name)
 	}
-	config := queue.Config{
+	config := queuestate.Config{
 		Topic: spec.Topic, LeaseMS: cmp.Or(spec.LeaseMS, defaultLeaseMS), MaxDeliveries: spec.MaxDeliveries,
 		DeadLetterTopic: spec.DeadLetterTopic, MaxPending: cmp.Or(spec.MaxPending, defaultPending), DueHeader: spec.DueHeader,
 	}
@@ -196,7 +196,7 @@ func queueConfig(name string, spec api.QueueSpec) (queue.Config, error) {
 
 // bind resolves the source and the dead-letter topic of a request. The dead-letter topic must be another topic, and
 // writable.
-func (svc *Queues) bind(ctx context.Context, r *dispatch.Request) error {
+func (svc *Queues) bind(ctx context.Context, r *queues.Request) error {
 	if _, err := svc.Topics.Topic(ctx, r.Config.Topic); err != nil {
 		return err
 	}
@@ -223,7 +223,7 @@ func (svc *Queues) DeleteQueue(ctx context.Context, name string) error {
 	if err := refuseShared(name); err != nil {
 		return err
 	}
-	_, err := svc.askQueue(ctx, &dispatch.Request{Do: dispatch.Delete, Queue: name})
+	_, err := svc.askQueue(ctx, &queues.Request{Do: queues.Delete, Queue: name})
 	if err == nil {
 		request.LogCall(ctx, svc.Logger, "queue deleted", "queue", name)
 	}
@@ -232,7 +232,7 @@ func (svc *Queues) DeleteQueue(ctx context.Context, name string) error {
 
 // Queue implements broker.Broker.Queue.
 func (svc *Queues) Queue(ctx context.Context, name string) (*api.Queue, error) {
-	answer, err := svc.askQueue(ctx, &dispatch.Request{Do: dispatch.Describe, Queue: name})
+	answer, err := svc.askQueue(ctx, &queues.Request{Do: queues.Describe, Queue: name})
 	if errcode.Is(err, errcode.UnknownQueue) && strings.HasPrefix(name, sharePrefix) {
 		err = errcode.New(errcode.UnknownQueue, "there is no queue %.600q; a share group creates it with its first fetch from the topic", name)
 	}
@@ -243,11 +243,11 @@ func (svc *Queues) Queue(ctx context.Context, name string) (*api.Queue, error) {
 }
 
 // Views returns all queues. It fails if a coordinator does not respond.
-func (svc *Queues) Views(ctx context.Context) (views []dispatch.View, _ error) {
+func (svc *Queues) Views(ctx context.Context) (views []queues.View, _ error) {
 	t, err := svc.find(ctx)
 	for number := int32(0); err == nil && number < internalPartitions; number++ {
-		var answer *dispatch.Answer
-		if answer, err = svc.ask(ctx, t, number, &dispatch.Request{Do: dispatch.List}); err == nil {
+		var answer *queues.Answer
+		if answer, err = svc.ask(ctx, t, number, &queues.Request{Do: queues.List}); err == nil {
 			views = append(views, answer.Queues...)
 		}
 	}
@@ -273,18 +273,18 @@ func (svc *Queues) Queues(ctx context.Context) ([]api.Queue, error) {
 
 // CoordinatedQueues implements broker.Broker.CoordinatedQueues.
 func (svc *Queues) CoordinatedQueues(ctx context.Context) []api.Queue {
-	var views []dispatch.View
+	var views []queues.View
 	for c := range svc.led {
-		if answer, err := c.Serve(ctx, &dispatch.Request{Do: dispatch.List}); err == nil { // else another broker shows them now
+		if answer, err := c.Serve(ctx, &queues.Request{Do: queues.List}); err == nil { // else another broker shows them now
 			views = append(views, answer.Queues...)
 		}
 	}
 	return svc.queueShapes(ctx, views)
 }
 
-func (svc *Queues) queueShapes(ctx context.Context, views []dispatch.View) []api.Queue {
+func (svc *Queues) queueShapes(ctx context.Context, views []queues.View) []api.Queue {
 	ends := svc.logEnds()
-	return shape.Convert(views, func(v dispatch.View) api.Queue {
+	return shape.Convert(views, func(v queues.View) api.Queue {
 		q := api.Queue{Name: v.Name, Topic: v.Topic, LeaseMS: v.LeaseMS, MaxDeliveries: v.MaxDeliveries, DeadLetterTopic: v.DeadLetterTopic, MaxPending: v.MaxPending}
 		topic := sourceIn(svc.Meta.Image(), v.Topic)
 		q.Problem = cmp.Or(svc.queueProblem(&v), svc.stallProblem(&v), delayProblem(topic, &v))
@@ -314,7 +314,7 @@ func (svc *Queues) queueShapes(ctx context.Context, views []dispatch.View) []api
 	})
 }
 
-func addBacklog(to *api.QueueBacklog, p queue.Progress) {
+func addBacklog(to *api.QueueBacklog, p queuestate.Progress) {
 	to.Available += p.Available
 	to.Leased += p.Leased
 	to.Delayed += p.Delayed

@@ -7,15 +7,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
-	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/consume/queues"
+	"github.com/wasmill/wasmill/core/consume/queuestate"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/queue"
+	"github.com/wasmill/wasmill/core/guard/admission"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/raftstore/log"
@@ -44,9 +44,9 @@ func (w *worker) must(err error) {
 	}
 }
 
-func (w *worker) receive(wait time.Duration) []dispatch.Delivery {
+func (w *worker) receive(wait time.Duration) []queues.Delivery {
 	w.Helper()
-	got, err := w.b.Receive(w.Context(), w.queue, dispatch.Want{MaxRecords: 2, Wait: wait})
+	got, err := w.b.Receive(w.Context(), w.queue, queues.Want{MaxRecords: 2, Wait: wait})
 	w.must(err)
 	return got.Records
 }
@@ -67,7 +67,7 @@ func (w *worker) expect(want ...string) {
 	}
 }
 
-func (w *worker) settle(action queue.Action, values ...string) error {
+func (w *worker) settle(action queuestate.Action, values ...string) error {
 	return w.b.Settle(w.Context(), w.queue, action, api.QueueSettle{Receipts: shape.Convert(values, func(v string) string { return w.receipts[v] })})
 }
 
@@ -87,9 +87,9 @@ func TestQueueSplitsCompressedBatches(t *testing.T) {
 		w.must(second(b.ProduceBatches(t.Context(), "jobs", 0, recordtest.Build(t, record.BuilderOptions{Codec: codec}, recordtest.Values("a", "b", c)...))))
 		w.backlog(3)
 		w.expect("a#1", "b#1", c+"#1")
-		w.must(w.settle(queue.Nack, "a", c))
+		w.must(w.settle(queuestate.Nack, "a", c))
 		w.expect("a#2", c+"#2")
-		w.must(w.settle(queue.Ack, "a", "b", c))
+		w.must(w.settle(queuestate.Ack, "a", "b", c))
 	}
 }
 
@@ -104,7 +104,7 @@ func TestQueueOverAView(t *testing.T) {
 	brokertest.Put(t, b, "jobs", 0, "dropped", "kept", "dropped", "edited!", "dropped")
 	w.expect("edited#1", "kept#1")
 	w.backlog(2)
-	w.must(w.settle(queue.Nack, "edited"))
+	w.must(w.settle(queuestate.Nack, "edited"))
 	w.must(b.DeleteView(t.Context(), "some", nil))
 	w.expect()
 	w.must(third(b.PutView(t.Context(), "some", view, nil)))
@@ -118,7 +118,7 @@ func TestQueueFollowsItsTopic(t *testing.T) {
 	w := newWorker(t, b, "q", api.QueueSpec{Topic: "jobs"})
 	brokertest.Put(t, b, "jobs", 0, "purged")
 	w.expect("purged#1")
-	w.must(w.settle(queue.Nack, "purged"))
+	w.must(w.settle(queuestate.Nack, "purged"))
 	brokertest.Put(t, b, "jobs", 0, "unread", "left")
 	w.must(second(b.DeleteRecords(t.Context(), "jobs", 0, 2)))
 	w.must(second(b.AlterTopic(t.Context(), "jobs", api.TopicChange{Partitions: 2})))
@@ -131,7 +131,7 @@ func TestQueueFollowsItsTopic(t *testing.T) {
 	brokertest.MakeTopic(t, b, "jobs", 1)
 	brokertest.Put(t, b, "jobs", 0, "x", "y", "z")
 	w.expect("x#1", "y#1", "z#1")
-	brokertest.WantCode(t, "a receipt of the old topic", w.settle(queue.Ack, "left", "x"), errcode.InvalidRecordState)
+	brokertest.WantCode(t, "a receipt of the old topic", w.settle(queuestate.Ack, "left", "x"), errcode.InvalidRecordState)
 	w.backlog(2)
 }
 
@@ -140,8 +140,8 @@ func TestQueueBehindTheEndOfItsLog(t *testing.T) {
 	brokertest.MakeTopic(t, b, "jobs", 1)
 	w := newWorker(t, b, "q", api.QueueSpec{Topic: "jobs"})
 	w.queue = "ahead"
-	w.must(second(b.Parts.Queues.AskQueue(t.Context(), &dispatch.Request{
-		Do: dispatch.Put, Queue: w.queue, Source: coordination.QueueTopics{Host: b.Parts.Queues.Host}.Source("jobs"), Start: []int64{7}, Config: queue.Config{Topic: "jobs", LeaseMS: coordination.MaxLeaseMS, MaxPending: 9},
+	w.must(second(b.Parts.Queues.AskQueue(t.Context(), &queues.Request{
+		Do: queues.Put, Queue: w.queue, Source: coordination.QueueTopics{Host: b.Parts.Queues.Host}.Source("jobs"), Start: []int64{7}, Config: queuestate.Config{Topic: "jobs", LeaseMS: coordination.MaxLeaseMS, MaxPending: 9},
 	})))
 	w.expect()
 	brokertest.Put(t, b, "jobs", 0, "new")
@@ -163,7 +163,7 @@ func TestQueueOverACompactedTopic(t *testing.T) {
 	}
 	write("k=superseded", "other=stays")
 	w.expect("stays#1", "superseded#1")
-	w.must(w.settle(queue.Nack, "stays", "superseded"))
+	w.must(w.settle(queuestate.Nack, "stays", "superseded"))
 	for values := []string{"superseded"}; slices.Contains(values, "superseded"); values, _ = brokertest.FetchOne(t, b, "table", 0) {
 		write("k=" + strings.Repeat("x", 8<<10))
 	}
@@ -173,7 +173,7 @@ func TestQueueOverACompactedTopic(t *testing.T) {
 			if d.Count > 1 {
 				again = append(again, string(d.Record.Value))
 			}
-			w.must(b.Settle(t.Context(), "q", queue.Ack, api.QueueSettle{Receipts: []string{d.Receipt.String()}}))
+			w.must(b.Settle(t.Context(), "q", queuestate.Ack, api.QueueSettle{Receipts: []string{d.Receipt.String()}}))
 		}
 	}
 	if w.backlog(0); !slices.Equal(again, []string{"stays"}) {
@@ -190,10 +190,10 @@ func TestQueueDeadLetters(t *testing.T) {
 	w.must(third(b.SetPipeline(t.Context(), "failed", api.PipelineSpec{Stages: brokertest.PushCommands(t, b)}, nil)))
 	brokertest.Put(t, b, "jobs", 0, "refused", "poison")
 	w.expect("poison#1", "refused#1")
-	w.must(w.settle(queue.Reject, "refused"))
-	w.must(w.settle(queue.Nack, "poison"))
+	w.must(w.settle(queuestate.Reject, "refused"))
+	w.must(w.settle(queuestate.Nack, "poison"))
 	w.expect("poison#2")
-	w.must(w.settle(queue.Nack, "poison"))
+	w.must(w.settle(queuestate.Nack, "poison"))
 	w.expect()
 	letter := newWorker(t, b, "letters", api.QueueSpec{Topic: "failed"}).receive(long)[0].Record
 	const want = "poison [{wasmill.queue q} {wasmill.deliveries 2} {wasmill.topic jobs} {wasmill.partition 0} " +
@@ -201,7 +201,7 @@ func TestQueueDeadLetters(t *testing.T) {
 	if got := fmt.Sprintf("%s %s", letter.Value, letter.Headers); got != want {
 		t.Errorf("the dead letter is %s", got)
 	}
-	for w.settle(queue.Ack, "poison") != nil { // until it is archived
+	for w.settle(queuestate.Ack, "poison") != nil { // until it is archived
 		w.receive(10 * time.Millisecond)
 	}
 	w.backlog(1)

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
-	"github.com/wasmill/wasmill/core/queue"
+	"github.com/wasmill/wasmill/core/consume/queuestate"
 	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/stream/transform"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
@@ -33,10 +33,10 @@ var queueScratches = sync.Pool{New: func() any { return new(queueScratch) }}
 // queueScanner visits the fetched records of a queue's topic. It runs the queue's view itself, because a fetch from a
 // view transforms whole batches and does not distinguish a failure from a filter.
 type queueScanner struct {
-	queue  *queue.Queue
+	queue  *queuestate.Queue
 	logger *slog.Logger
 	unpack *record.Budget
-	visit  func(queue.Place, *record.Record) bool // see dispatch.Visit
+	visit  func(queuestate.Place, *record.Record) bool // see queues.Visit
 
 	*queueScratch
 	view    *transform.Pipeline // nil for a topic
@@ -78,7 +78,7 @@ func (s *queueScanner) close() {
 }
 
 // scan visits the records of batches from scan.From up to end, and records its progress in scan.
-func (s *queueScanner) scan(ctx context.Context, batches []byte, scan *queue.Scan, end int64) error {
+func (s *queueScanner) scan(ctx context.Context, batches []byte, scan *queuestate.Scan, end int64) error {
 	for batch, err := range record.All(batches) {
 		more := true
 		if err == nil && !batch.IsControl() && batch.NextOffset() > scan.From && batch.BaseOffset() < end {
@@ -95,7 +95,7 @@ func (s *queueScanner) scan(ctx context.Context, batches []byte, scan *queue.Sca
 	return nil
 }
 
-func (s *queueScanner) scanBatch(ctx context.Context, batch record.Batch, scan *queue.Scan, end int64) (bool, error) {
+func (s *queueScanner) scanBatch(ctx context.Context, batch record.Batch, scan *queuestate.Scan, end int64) (bool, error) {
 	if err := s.unpacker.Decode(ctx, s.unpack, batch); err != nil {
 		return false, err
 	}
@@ -123,8 +123,8 @@ func (s *queueScanner) scanBatch(ctx context.Context, batch record.Batch, scan *
 }
 
 // offer visits a record, and reports whether the scan continues.
-func (s *queueScanner) offer(scan *queue.Scan, offset int64, r *record.Record) bool {
-	if !s.visit(queue.Place{Partition: scan.Partition, Offset: offset}, r) {
+func (s *queueScanner) offer(scan *queuestate.Scan, offset int64, r *record.Record) bool {
+	if !s.visit(queuestate.Place{Partition: scan.Partition, Offset: offset}, r) {
 		scan.To = offset
 		return false
 	}
@@ -133,7 +133,7 @@ func (s *queueScanner) offer(scan *queue.Scan, offset int64, r *record.Record) b
 }
 
 func (s *queueScanner) due(partition int32, offset int64) bool {
-	return s.queue.Need(queue.Place{Partition: partition, Offset: offset}, s.started.UnixMilli()) != queue.Nothing
+	return s.queue.Need(queuestate.Place{Partition: partition, Offset: offset}, s.started.UnixMilli()) != queuestate.Nothing
 }
 
 // chunkLength returns how many leading records the view gets in its next run.
@@ -149,7 +149,7 @@ func (s *queueScanner) chunkLength(partition int32, base int64, records []record
 }
 
 // runView visits the view's output for records, and reports whether the scan continues.
-func (s *queueScanner) runView(ctx context.Context, scan *queue.Scan, base int64, in []record.Record) (bool, error) {
+func (s *queueScanner) runView(ctx context.Context, scan *queuestate.Scan, base int64, in []record.Record) (bool, error) {
 	input := pipeline.Input{Topic: s.queue.Topic, Partition: scan.Partition, BaseOffset: base, Records: in}
 	out, err := fetch.RunView(ctx, s.view, input, &s.result)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
-	"github.com/wasmill/wasmill/core/queue"
+	"github.com/wasmill/wasmill/core/consume/queuestate"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
@@ -30,7 +30,7 @@ func TestQueueKeepsRecordsThatItsViewFailsOn(t *testing.T) {
 	setView(fixed)
 	w.expect("rejected#1", "trapped#1", "x routed#1")
 
-	w.must(w.settle(queue.Nack, "trapped"))
+	w.must(w.settle(queuestate.Nack, "trapped"))
 	setView(failing)
 	w.expect()
 	setView(fixed)
@@ -63,7 +63,7 @@ func TestPurgedRecordsLeaveAFullQueue(t *testing.T) {
 	brokertest.Put(t, b, "jobs", 0, "delayed", "leased", "stays", "x", "y", "z")
 	w.expect("delayed#1", "leased#1", "stays#1")
 	delay := api.QueueSettle{Receipts: []string{w.receipts["delayed"]}, DelayMS: coordination.MaxDelayMS}
-	w.must(b.Settle(t.Context(), "q", queue.Nack, delay))
+	w.must(b.Settle(t.Context(), "q", queuestate.Nack, delay))
 	w.must(second(b.DeleteRecords(t.Context(), "jobs", 0, 2)))
 	w.expect("x#1", "y#1")
 	w.backlog(4)
@@ -74,7 +74,7 @@ func TestQueueDeliversRecordsThatReplaceLostOnes(t *testing.T) {
 	w := newWorker(t, r.Broker, "q", spec)
 	brokertest.Put(t, r.Broker, "orders", 0, "lost1", "lost2")
 	w.expect("lost1#1", "lost2#1", "old#1")
-	w.must(w.settle(queue.Ack, "old", "lost1"))
+	w.must(w.settle(queuestate.Ack, "old", "lost1"))
 	w.must(third(r.PutQueue(t.Context(), "latest", spec, broker.OffsetSpec{At: broker.OffsetLatest})))
 	r.restore()
 	brokertest.Put(t, r.Broker, "orders", 0, "n1", "n2", "n3")

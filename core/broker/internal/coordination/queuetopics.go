@@ -11,25 +11,27 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
-	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/consume/queues"
+	"github.com/wasmill/wasmill/core/consume/queuestate"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
 )
 
 // minRangeBytes is the least that is fetched of a range, however many share a read.
 const minRangeBytes = 4 << 10
 
-// queueTopics implements dispatch.Topics by the broker's ordinary fetch and produce.
+// queueTopics implements queues.Topics by the broker's ordinary fetch and produce.
 type queueTopics struct{ *Host }
 
-var _ dispatch.Retention = queueTopics{}
+var _ queues.Retention = queueTopics{}
 
-// Source implements dispatch.Topics.
-func (t queueTopics) Source(name string) queue.Source { return queueSourceIn(t.Meta.Image(), name) }
+// Source implements queues.Topics.
+func (t queueTopics) Source(name string) queuestate.Source {
+	return queueSourceIn(t.Meta.Image(), name)
+}
 
-func queueSourceIn(image *metadata.Image, name string) queue.Source {
-	source := queue.Source{AsOf: image.Version()}
+func queueSourceIn(image *metadata.Image, name string) queuestate.Source {
+	source := queuestate.Source{AsOf: image.Version()}
 	if topic := sourceIn(image, name); topic != nil {
 		source.ID, source.Partitions = uint64(topic.ID), topic.Partitions
 	}
@@ -41,7 +43,7 @@ func queueSourceIn(image *metadata.Image, name string) queue.Source {
 
 // served returns the topic that the queue's offsets belong to, or nil if the queue's topic or view now resolves to
 // another one. The catalog lags behind the metadata.
-func (t queueTopics) served(q *queue.Queue) *catalog.TopicState {
+func (t queueTopics) served(q *queuestate.Queue) *catalog.TopicState {
 	if s, v, err := t.Catalog.Source(q.Topic); err == nil && isSourceOf(q, s, v) {
 		return s
 	}
@@ -49,18 +51,18 @@ func (t queueTopics) served(q *queue.Queue) *catalog.TopicState {
 }
 
 // isSourceOf reports whether a topic and its view, which may be nil, are the ones that a queue reads.
-func isSourceOf(q *queue.Queue, topic *catalog.TopicState, v *catalog.View) bool {
+func isSourceOf(q *queuestate.Queue, topic *catalog.TopicState, v *catalog.View) bool {
 	return uint64(topic.ID) == q.Source.ID && (v == nil || !createdSince(v.Meta, q))
 }
 
-func fetchOfRanges(topic string, ranges []queue.Range, maxBytes int) []fetch.FetchPartition {
-	return shape.Convert(ranges, func(r queue.Range) fetch.FetchPartition {
+func fetchOfRanges(topic string, ranges []queuestate.Range, maxBytes int) []fetch.FetchPartition {
+	return shape.Convert(ranges, func(r queuestate.Range) fetch.FetchPartition {
 		return fetch.FetchPartition{Topic: topic, Partition: r.Partition, Offset: r.From, MaxBytes: max(maxBytes/len(ranges), minRangeBytes)}
 	})
 }
 
-// Read implements dispatch.Topics.
-func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Range, maxBytes int, visit dispatch.Visit) ([]dispatch.Read, error) {
+// Read implements queues.Topics.
+func (t queueTopics) Read(ctx context.Context, q *queuestate.Queue, ranges []queuestate.Range, maxBytes int, visit queues.Visit) ([]queues.Read, error) {
 	topic := t.served(q)
 	if topic == nil {
 		return nil, nil
@@ -74,16 +76,16 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 	defer resp.Release()
 	scanner := queueScanner{
 		queue: q, logger: t.Logger, unpack: t.Writer.Unpack,
-		visit: func(at queue.Place, r *record.Record) bool { return visit(at, r, resp.Held) },
+		visit: func(at queuestate.Place, r *record.Record) bool { return visit(at, r, resp.Held) },
 	}
 	if ok, err := scanner.open(ctx, t.Reader); !ok {
 		return nil, err
 	}
 	defer scanner.close()
-	reads, stopped := make([]dispatch.Read, len(ranges)), false
+	reads, stopped := make([]queues.Read, len(ranges)), false
 	for i, asked := range ranges {
 		p, r := &resp.Partitions[i], &reads[i]
-		r.Range = queue.Range{Partition: asked.Partition, From: asked.From, To: asked.From}
+		r.Range = queuestate.Range{Partition: asked.Partition, From: asked.From, To: asked.From}
 		switch {
 		case fetch.EpochOf(p).TopicID != 0 && fetch.EpochOf(p).TopicID != q.Source.ID: // the leader already serves a recreated topic
 		case fetch.EpochOf(p).LeaderEpoch > q.Position(p.Partition).LeaderEpoch && (p.Err == nil || fetch.IsOutOfRange(p)):
@@ -106,7 +108,7 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 
 // validate checks the queue's position before it reads under a later leader epoch. If the log has lost records that
 // the queue has read, others may have taken their offsets, and the queue is rewound to the first of them.
-func (t queueTopics) validate(ctx context.Context, q *queue.Queue, fetchedEpoch int32, r *dispatch.Read) {
+func (t queueTopics) validate(ctx context.Context, q *queuestate.Queue, fetchedEpoch int32, r *queues.Read) {
 	at := q.Position(r.Partition)
 	if at.LeaderEpoch == 0 || at.Next == 0 {
 		r.LeaderEpoch = fetchedEpoch
@@ -120,7 +122,7 @@ func (t queueTopics) validate(ctx context.Context, q *queue.Queue, fetchedEpoch 
 }
 
 // rewind validates a position of the queue and puts the result into r.
-func (t queueTopics) rewind(ctx context.Context, q *queue.Queue, at position.Position, r *dispatch.Read) {
+func (t queueTopics) rewind(ctx context.Context, q *queuestate.Queue, at position.Position, r *queues.Read) {
 	valid, err := t.Positions.Validate(ctx, at)
 	if r.Err = err; err != nil || valid.TopicID != 0 && valid.TopicID != q.Source.ID {
 		return
@@ -132,8 +134,8 @@ func (t queueTopics) rewind(ctx context.Context, q *queue.Queue, at position.Pos
 	}
 }
 
-// LogStarts implements dispatch.Retention.
-func (t queueTopics) LogStarts(ctx context.Context, q *queue.Queue) []queue.Place {
+// LogStarts implements queues.Retention.
+func (t queueTopics) LogStarts(ctx context.Context, q *queuestate.Queue) []queuestate.Place {
 	if t.served(q) == nil {
 		return nil
 	}
@@ -141,19 +143,19 @@ func (t queueTopics) LogStarts(ctx context.Context, q *queue.Queue) []queue.Plac
 	if err != nil || t.served(q) == nil {
 		return nil
 	}
-	return shape.Convert(topic.State, func(s api.PartitionState) queue.Place {
-		return queue.Place{Partition: s.Partition, Offset: s.LogStartOffset}
+	return shape.Convert(topic.State, func(s api.PartitionState) queuestate.Place {
+		return queuestate.Place{Partition: s.Partition, Offset: s.LogStartOffset}
 	})
 }
 
-// Removed implements dispatch.Retention.
-func (t queueTopics) Removed(name string, logStart queue.Place, records int64) {
+// Removed implements queues.Retention.
+func (t queueTopics) Removed(name string, logStart queuestate.Place, records int64) {
 	t.Logger.Warn("retention or a purge deleted unfinished records of a queue",
 		"queue", name, "partition", logStart.Partition, "log_start_offset", logStart.Offset, "records", records)
 }
 
-// Await implements dispatch.Topics. What it fetches is not counted as read: nobody gets it.
-func (t queueTopics) Await(ctx context.Context, topic string, ranges []queue.Range, wait time.Duration) {
+// Await implements queues.Topics. What it fetches is not counted as read: nobody gets it.
+func (t queueTopics) Await(ctx context.Context, topic string, ranges []queuestate.Range, wait time.Duration) {
 	if len(ranges) == 0 || ctx.Err() != nil {
 		request.Rest(ctx, wait)
 		return
@@ -170,7 +172,7 @@ func (t queueTopics) Await(ctx context.Context, topic string, ranges []queue.Ran
 	}
 }
 
-// Write implements dispatch.Topics.
+// Write implements queues.Topics.
 func (t queueTopics) Write(ctx context.Context, topic string, letter record.Record) error {
 	return t.Writer.WriteDeadLetter(ctx, topic, 0, letter)
 }

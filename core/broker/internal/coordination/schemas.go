@@ -4,13 +4,13 @@ import (
 	"context"
 	"log/slog"
 
-	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/schema/registry"
-	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/guard/admission"
+	"github.com/wasmill/wasmill/core/schema/registry"
+	"github.com/wasmill/wasmill/core/storage/partition"
 )
 
 // Schemas sends requests to the schema registry, whichever broker leads it.

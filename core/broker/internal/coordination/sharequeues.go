@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
-	"github.com/wasmill/wasmill/core/coordinator"
-	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/queues"
+	"github.com/wasmill/wasmill/core/consume/queuestate"
+	"github.com/wasmill/wasmill/core/consume/shareconfig"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/coordination/shareconfig"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/queue"
 )
 
 // A share group has one queue for each topic or view, named share:GROUP:TOPIC. No user can create a name with a colon.
@@ -53,18 +53,20 @@ type ShareQueues struct{ svc *Queues }
 func NewShareQueues(svc *Queues) ShareQueues { return ShareQueues{svc} }
 
 // Ask has a request carried out on the queue of a group and a topic.
-func (s ShareQueues) Ask(ctx context.Context, group, topic string, r dispatch.Request) (*dispatch.Answer, error) {
+func (s ShareQueues) Ask(ctx context.Context, group, topic string, r queues.Request) (*queues.Answer, error) {
 	r.Queue = shareQueueName(group, topic)
 	return s.svc.askQueue(ctx, &r)
 }
 
 // Source returns what the name of a topic or view stands for now.
-func (s ShareQueues) Source(topic string) queue.Source { return queueTopics{s.svc.Host}.Source(topic) }
+func (s ShareQueues) Source(topic string) queuestate.Source {
+	return queueTopics{s.svc.Host}.Source(topic)
+}
 
 // ShareBinding is what the queue of a share group should be. It is comparable.
 type ShareBinding struct {
-	Config queue.Config
-	Source queue.Source // without AsOf
+	Config queuestate.Config
+	Source queuestate.Source // without AsOf
 }
 
 // Binding derives the queue for a topic from a group's settings and the current metadata.
@@ -72,7 +74,7 @@ func (s ShareQueues) Binding(group, topic string, settings shareconfig.Config, r
 	image := s.svc.Meta.Image()
 	b := ShareBinding{Source: queueSourceIn(image, topic)}
 	b.Source.AsOf = 0
-	b.Config = queue.Config{
+	b.Config = queuestate.Config{
 		Topic: topic, LeaseMS: settings.Lock.Milliseconds(), MaxDeliveries: int32(settings.MaxDeliveries),
 		MaxPending:      min(settings.PartitionLocks*int64(b.Source.Partitions), maxPending),
 		DeadLetterTopic: settings.DeadLetterTopic, ShareGroup: group, ShareRevision: revision,
@@ -84,9 +86,9 @@ func (s ShareQueues) Binding(group, topic string, settings shareconfig.Config, r
 }
 
 // put returns the request that sets a queue.
-func (s ShareQueues) put(b ShareBinding) (r dispatch.Request, _ error) {
+func (s ShareQueues) put(b ShareBinding) (r queues.Request, _ error) {
 	image := s.svc.Meta.Image()
-	r = dispatch.Request{Do: dispatch.Put, Config: b.Config, Source: queueSourceIn(image, b.Config.Topic)}
+	r = queues.Request{Do: queues.Put, Config: b.Config, Source: queueSourceIn(image, b.Config.Topic)}
 	if r.Source.ID == 0 || r.Source.ID != b.Source.ID || r.Source.View != b.Source.View {
 		return r, errcode.New(errcode.UnknownTopicOrPartition, "%q was deleted or changed during the request; retry", b.Config.Topic)
 	}
@@ -135,8 +137,8 @@ func (s ShareQueues) Create(ctx context.Context, b ShareBinding, settings sharec
 	return err
 }
 
-// positionsOf returns the Start and the Epochs of a dispatch.Request.
-func positionsOf(offsets []coordinator.Offset, logs []coordinator.LogState) (start []int64, epochs []int32) {
+// positionsOf returns the Start and the Epochs of a queues.Request.
+func positionsOf(offsets []groups.Offset, logs []groups.LogState) (start []int64, epochs []int32) {
 	for _, o := range offsets {
 		start = append(start, o.Offset)
 	}
@@ -148,7 +150,7 @@ func positionsOf(offsets []coordinator.Offset, logs []coordinator.LogState) (sta
 
 // Seek moves a queue to the offsets in start, by partition, or to the end of a partition if that comes first.
 func (s ShareQueues) Seek(ctx context.Context, b ShareBinding, start map[int32]int64) error {
-	r := dispatch.Request{Do: dispatch.Seek, Source: b.Source}
+	r := queues.Request{Do: queues.Seek, Source: b.Source}
 	r.Start, r.Epochs = slices.Repeat([]int64{-1}, int(b.Source.Partitions)), make([]int32, b.Source.Partitions)
 	var numbers []int32
 	for partition := range start {
@@ -169,15 +171,15 @@ func (s ShareQueues) Seek(ctx context.Context, b ShareBinding, start map[int32]i
 }
 
 // Of returns the queues of a group.
-func (s ShareQueues) Of(ctx context.Context, group string) ([]dispatch.View, error) {
-	answer, err := s.Ask(ctx, group, "", dispatch.Request{Do: dispatch.List})
+func (s ShareQueues) Of(ctx context.Context, group string) ([]queues.View, error) {
+	answer, err := s.Ask(ctx, group, "", queues.Request{Do: queues.List})
 	if errcode.Is(err, errcode.UnknownQueue) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(answer.Queues, func(v dispatch.View) bool { return v.ShareGroup != group }), nil
+	return slices.DeleteFunc(answer.Queues, func(v queues.View) bool { return v.ShareGroup != group }), nil
 }
 
 // SharePosition is the progress of a share group in a partition.
@@ -187,7 +189,7 @@ type SharePosition struct {
 }
 
 // Positions returns the progress by partition, or nothing if the queue's topic is gone.
-func (s ShareQueues) Positions(ctx context.Context, v *dispatch.View) []SharePosition {
+func (s ShareQueues) Positions(ctx context.Context, v *queues.View) []SharePosition {
 	if s.Source(v.Topic).ID != v.TopicID {
 		return nil
 	}

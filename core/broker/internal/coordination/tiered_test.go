@@ -14,7 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record/recordtest"
-	"github.com/wasmill/wasmill/core/replica/replicatest"
+	"github.com/wasmill/wasmill/core/storage/replica/replicatest"
 )
 
 // tieredOrders returns a broker whose topic orders has "kept" and "plain" among aborted records, and only in the store.

@@ -15,12 +15,12 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
+	"github.com/wasmill/wasmill/core/consume/queuestate"
+	"github.com/wasmill/wasmill/core/consume/txn"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
-	"github.com/wasmill/wasmill/core/txn"
+	"github.com/wasmill/wasmill/core/storage/partition"
 )
 
 // transactor is a transactional producer.
@@ -126,9 +126,9 @@ func TestQueueDeliversWhatIsCommitted(t *testing.T) {
 	w.expect("a#1")
 	y.abort()
 	w.expect("b#1")
-	w.must(w.settle(queue.Nack, "a", "b"))
+	w.must(w.settle(queuestate.Nack, "a", "b"))
 	w.expect("a#2", "b#2")
-	w.must(w.settle(queue.Ack, "a", "b"))
+	w.must(w.settle(queuestate.Ack, "a", "b"))
 	y.put("jobs", 0, "aborted")
 	y.abort()
 	w.expect()

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wasmill/wasmill/core/consume/txn"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/core/txn"
 )
 
 const (

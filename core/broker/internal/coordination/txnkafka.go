@@ -9,9 +9,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/consume/txn"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/core/txn"
 )
 
 // maxTransactionalIDBytes is the length of the longest string in Kafka's protocol.

@@ -9,15 +9,15 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/peerapi"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/txn"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/core/transform"
-	"github.com/wasmill/wasmill/core/txn"
+	"github.com/wasmill/wasmill/core/storage/partition"
+	"github.com/wasmill/wasmill/core/stream/transform"
 )
 
 // checkTransactionsEvery is how often participants ask whether the transactions that they wait for are still known.
@@ -43,7 +43,7 @@ func (x *Transactions) Go(task func(ctx context.Context)) {
 
 // Stage implements txn.Cluster.
 func (x *Transactions) Stage(ctx context.Context, t record.Transaction, group string, at api.GroupPosition) error {
-	r := offsetsRequest(coordinator.Stage, group, &at)
+	r := offsetsRequest(groups.Stage, group, &at)
 	r.Transaction, r.Logs = t.String(), x.groups.endsBefore(ctx, r.Offsets)
 	_, err := x.groups.coordinate(ctx, r)
 	return unknownMember(r, err)
@@ -57,7 +57,7 @@ func (x *Transactions) Mark(ctx context.Context, t record.Transaction, p txn.Par
 // WriteMarker implements txn.MarkerWriter.
 func (x *Transactions) WriteMarker(ctx context.Context, m record.Marker, p txn.Participant) error {
 	if p.Group != "" {
-		_, err := x.groups.coordinate(ctx, &coordinator.Request{Do: coordinator.Resolve, Group: p.Group, Transaction: m.Of.String(), Committed: m.Commit})
+		_, err := x.groups.coordinate(ctx, &groups.Request{Do: groups.Resolve, Group: p.Group, Transaction: m.Of.String(), Committed: m.Commit})
 		if errcode.Is(err, errcode.GroupIDNotFound) {
 			return nil
 		}

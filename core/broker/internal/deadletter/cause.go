@@ -7,9 +7,9 @@ import (
 	"strconv"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/internal/sink"
-	"github.com/wasmill/wasmill/core/internal/transforms/resume"
+	"github.com/wasmill/wasmill/core/connect/sink"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/stream/resume"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 

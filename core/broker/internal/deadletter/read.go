@@ -6,15 +6,15 @@ import (
 	"fmt"
 	"unicode/utf8"
 
-	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
-	"github.com/wasmill/wasmill/core/internal/sink"
-	"github.com/wasmill/wasmill/core/internal/transforms/flows"
-	"github.com/wasmill/wasmill/core/internal/transforms/resume"
+	"github.com/wasmill/wasmill/core/connect/sink"
+	"github.com/wasmill/wasmill/core/guard/admission"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/stream/flows"
+	"github.com/wasmill/wasmill/core/stream/resume"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/connect/sink"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/sink"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 

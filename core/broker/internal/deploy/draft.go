@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/metadata/flow"
 )
 
 // Draft collects the commands of a switch. Each is checked against the metadata that the earlier ones would leave.

@@ -3,7 +3,7 @@ package deploy
 import (
 	"slices"
 
-	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/metadata/flow"
 )
 
 // addForks counts a step as changed if its records go separate ways to changed steps. It is then held, so that all

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/metadata/flow"
 )
 
 // A topic is held while it gets more partitions. Its end offsets then separate the records that the brokers have placed

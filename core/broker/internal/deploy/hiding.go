@@ -7,8 +7,8 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/schema/builtin"
+	"github.com/wasmill/wasmill/core/metadata/flow"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 

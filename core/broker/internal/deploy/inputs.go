@@ -3,8 +3,8 @@ package deploy
 import (
 	"strings"
 
-	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/metadata/flow"
 )
 
 // inputKind is followed by a topic in the kind of a head that reads a further input of a derivation. The derivation's own node

@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/metadata/flow"
+	"github.com/wasmill/wasmill/core/stream/flows"
 )
 
 // Records from before a mask moved upstream (see unmasked.go) can meet a step of a later switch. While a writer above them still

@@ -11,9 +11,9 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
-	"github.com/wasmill/wasmill/core/derive"
-	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/metadata/flow"
+	"github.com/wasmill/wasmill/core/stream/derive"
 )
 
 // query asks for the report of a step. A list of them is the request of remote.ServiceDrain.

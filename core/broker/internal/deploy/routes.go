@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/metadata/flow"
 )
 
 // assumeRoutes adds the routes that a changed step may compute. Its old version needs no assumption if it has noted its routes,

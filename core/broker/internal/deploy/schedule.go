@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/metadata/flow"
 )
 
 // round is a set of steps of which none feeds another. All are drained, and then all are held.

@@ -23,7 +23,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/sinks"
-	"github.com/wasmill/wasmill/core/controller"
+	"github.com/wasmill/wasmill/core/cluster/controller"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 

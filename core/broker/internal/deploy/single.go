@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/task/backoff"
 )
 
 // Change makes the only change of a draft. If it affects the state of a derivation, it takes a deployment of its own, which is refused

@@ -3,10 +3,10 @@ package deploy
 import (
 	"slices"
 
-	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/schema/builtin"
-	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/metadata/flow"
+	"github.com/wasmill/wasmill/core/stream/builtin"
+	"github.com/wasmill/wasmill/core/stream/flows"
 )
 
 // The pipeline of a linked topic is on standby: it gets no records before the promotion, so it cannot take over a mask.

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/metadata/flow"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 )
 
 // Views, tables and steps that start in the past use records long after they were written, so no drain separates

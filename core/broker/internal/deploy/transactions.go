@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
-	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/backoff"
+	"github.com/wasmill/wasmill/core/metadata/flow"
+	"github.com/wasmill/wasmill/core/task/backoff"
 )
 
 // awaitTransactions waits until the transactions that are open in held topics have ended. They can still write under

@@ -10,9 +10,9 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/metadata/flow"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 )
 
 // When a mask moves upstream, the topics between its two places keep records without it. The switch notes where those end, and

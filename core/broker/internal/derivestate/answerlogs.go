@@ -3,9 +3,9 @@ package derivestate
 import (
 	"context"
 
-	"github.com/wasmill/wasmill/core/derive"
-	"github.com/wasmill/wasmill/core/internal/transforms/answers"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/stream/answers"
+	"github.com/wasmill/wasmill/core/stream/derive"
 )
 
 // answerLogSuffix follows the name that the derivation's changelog would have.

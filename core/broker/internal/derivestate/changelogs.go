@@ -13,11 +13,11 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
-	"github.com/wasmill/wasmill/core/derive"
+	"github.com/wasmill/wasmill/core/cluster/placement"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/transforms/statestore"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/placement"
+	"github.com/wasmill/wasmill/core/stream/derive"
+	"github.com/wasmill/wasmill/core/stream/statestore"
 )
 
 const (

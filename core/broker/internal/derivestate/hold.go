@@ -1,8 +1,8 @@
 package derivestate
 
 import (
-	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/stream/derive"
 )
 
 // HoldsCompaction reports whether compaction of a topic must stop at the position of an origin, even past its deadline.

@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 )
 
 // The layout of the state of the plugin join; see docs/formats/state.md.

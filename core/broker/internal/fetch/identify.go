@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/peerapi"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/peerapi"
+	"github.com/wasmill/wasmill/core/storage/partition"
 )
 
 func ValidateHere(ctx context.Context, t *catalog.TopicState, m *peerapi.Validate) (valid peerapi.Validated, err error) {

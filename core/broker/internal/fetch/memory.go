@@ -3,7 +3,7 @@ package fetch
 import (
 	"sync"
 
-	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/guard/admission"
 	"github.com/wasmill/wasmill/raftstore/log"
 )
 

@@ -3,8 +3,8 @@ package fetch
 import (
 	"slices"
 
+	"github.com/wasmill/wasmill/core/broker/internal/peerapi"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/raftstore/log"
 )
 

@@ -3,9 +3,9 @@ package fetch
 import (
 	"context"
 
-	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
 	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/record/hopcount"
+	"github.com/wasmill/wasmill/core/stream/transform"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )

@@ -3,7 +3,7 @@ package fetch
 import (
 	"context"
 
-	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/storage/partition"
 	"github.com/wasmill/wasmill/raftstore/log"
 )
 

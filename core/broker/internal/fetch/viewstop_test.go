@@ -9,7 +9,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
-	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/consume/queues"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
@@ -100,7 +100,7 @@ func TestAQueueKeepsTheRecordsAtWhichItsViewStops(t *testing.T) {
 	}
 	var got []string
 	for !slices.Contains(got, "k8") {
-		received, err := b.Receive(t.Context(), "q", dispatch.Want{Wait: time.Hour})
+		received, err := b.Receive(t.Context(), "q", queues.Want{Wait: time.Hour})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
-	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/storage/partition"
+	"github.com/wasmill/wasmill/core/stream/streamtime"
 )
 
 // Lanes knows the event time that producers have reached in the partitions that this broker leads. The log does not show

@@ -7,18 +7,18 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/position"
-	"github.com/wasmill/wasmill/core/consumergroup"
-	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/groupstate"
 )
 
 // Copy stores the offsets that a group has at the source of a link, lowered to the ends of the local logs. The state is
-// GroupSynced, GroupBehind or GroupMoved. See consumergroup.Group.Copy.
-func Copy(ctx context.Context, s *Service, group string, offsets []consumergroup.Offset) (api.LinkedGroupState, error) {
+// GroupSynced, GroupBehind or GroupMoved. See groupstate.Group.Copy.
+func Copy(ctx context.Context, s *Service, group string, offsets []groupstate.Offset) (api.LinkedGroupState, error) {
 	positions := make([]position.Position, len(offsets))
 	for i := range offsets {
 		positions[i] = positionOf(&offsets[i], position.AnyEpoch)
 	}
-	state, r := api.GroupSynced, &coordinator.Request{Do: coordinator.CopyOffsets, Group: group}
+	state, r := api.GroupSynced, &groups.Request{Do: groups.CopyOffsets, Group: group}
 	for i, valid := range s.Groups.Positions.ValidateAll(ctx, positions) {
 		o := offsets[i]
 		if valid.Err != nil {
@@ -28,7 +28,7 @@ func Copy(ctx context.Context, s *Service, group string, offsets []consumergroup
 			o.Offset, state = valid.Offset, api.GroupBehind
 		}
 		// No LogEpoch: if a linked log loses records, the link copies the same ones again.
-		o.Detail = consumergroup.Detail{Metadata: o.Detail.Metadata, Recovery: s.Groups.Recovery()}
+		o.Detail = groupstate.Detail{Metadata: o.Detail.Metadata, Recovery: s.Groups.Recovery()}
 		r.Offsets = append(r.Offsets, o)
 	}
 	answer, err := s.Groups.ServeKafka(ctx, r)
@@ -43,16 +43,16 @@ func Copy(ctx context.Context, s *Service, group string, offsets []consumergroup
 
 // Yield lets Copy replace the offsets that any group has in a topic now.
 func Yield(ctx context.Context, s *Service, topic string) error {
-	groups, err := s.Groups.Views(ctx)
+	all, err := s.Groups.Views(ctx)
 	if err != nil {
 		return err
 	}
-	for _, g := range groups {
-		offsets := slices.DeleteFunc(g.Offsets, func(o consumergroup.Offset) bool { return o.Topic != topic })
+	for _, g := range all {
+		offsets := slices.DeleteFunc(g.Offsets, func(o groupstate.Offset) bool { return o.Topic != topic })
 		if len(offsets) == 0 {
 			continue
 		}
-		if _, err := s.Groups.ServeKafka(ctx, &coordinator.Request{Do: coordinator.YieldOffsets, Group: g.Name, Offsets: offsets}); err != nil {
+		if _, err := s.Groups.ServeKafka(ctx, &groups.Request{Do: groups.YieldOffsets, Group: g.Name, Offsets: offsets}); err != nil {
 			return err
 		}
 	}

@@ -3,15 +3,15 @@ package kafkagroups
 import (
 	"context"
 
-	"github.com/wasmill/wasmill/core/consumergroup"
+	"github.com/wasmill/wasmill/core/consume/groupstate"
 	"github.com/wasmill/wasmill/core/errcode"
 )
 
 // skipGaps moves committed offsets to the ends of their gaps, as far as the log and the view are those in which the
 // gaps were found.
-func (s *Service) skipGaps(ctx context.Context, offsets []consumergroup.Offset) error {
-	var ends []consumergroup.Offset
-	var moved []*consumergroup.Offset
+func (s *Service) skipGaps(ctx context.Context, offsets []groupstate.Offset) error {
+	var ends []groupstate.Offset
+	var moved []*groupstate.Offset
 	for i := range offsets {
 		o := &offsets[i]
 		gap := o.Detail.Gap
@@ -25,8 +25,8 @@ func (s *Service) skipGaps(ctx context.Context, offsets []consumergroup.Offset) 
 					"cannot find the offset to resume at in %s/%d, whose view has changed; retry: %w", o.Topic, o.Number, err)
 			}
 		}
-		detail := consumergroup.Detail{LogEpoch: gap.LogEpoch, Recovery: o.Detail.Recovery}
-		ends = append(ends, consumergroup.Offset{Partition: o.Partition, Offset: gap.End, Detail: detail})
+		detail := groupstate.Detail{LogEpoch: gap.LogEpoch, Recovery: o.Detail.Recovery}
+		ends = append(ends, groupstate.Offset{Partition: o.Partition, Offset: gap.End, Detail: detail})
 		moved = append(moved, o)
 	}
 	if err := s.rewind(ctx, ends); err != nil {

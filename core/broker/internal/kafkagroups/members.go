@@ -8,10 +8,10 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/consumergroup"
-	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/consume/classicgroup"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/groupstate"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/coordination/classicgroup"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -26,13 +26,13 @@ const (
 
 // CheckJoin checks the limits of a join.
 func CheckJoin(j *classicgroup.Join) error {
-	if j.SessionTimeout < minGroupSession || j.SessionTimeout > coordinator.MaxSession {
+	if j.SessionTimeout < minGroupSession || j.SessionTimeout > groups.MaxSession {
 		return errcode.New(
 			errcode.InvalidSessionTimeout,
 			"the session timeout is %v; it must be from %v to %v",
 			j.SessionTimeout,
 			minGroupSession,
-			coordinator.MaxSession,
+			groups.MaxSession,
 		)
 	}
 	size := 0
@@ -50,8 +50,8 @@ func CheckJoin(j *classicgroup.Join) error {
 func (s *Service) Join(
 	ctx context.Context, group string, j *classicgroup.Join, handshake bool,
 ) (*classicgroup.Joined, error) {
-	answer, err := s.Groups.ServeKafka(ctx, &coordinator.Request{
-		Do: coordinator.ClassicJoin, Group: group, Join: j, Handshake: handshake, Wait: coordinator.MaxSession,
+	answer, err := s.Groups.ServeKafka(ctx, &groups.Request{
+		Do: groups.ClassicJoin, Group: group, Join: j, Handshake: handshake, Wait: groups.MaxSession,
 	})
 	if answer == nil {
 		return nil, err
@@ -80,7 +80,7 @@ func CheckSync(s *classicgroup.Sync) error {
 
 // Sync implements broker.GroupService.Sync. Call CheckSync first.
 func (s *Service) Sync(ctx context.Context, group string, sync *classicgroup.Sync) (*classicgroup.Synced, error) {
-	r := &coordinator.Request{Do: coordinator.ClassicSync, Group: group, Sync: sync, Wait: coordinator.MaxSession}
+	r := &groups.Request{Do: groups.ClassicSync, Group: group, Sync: sync, Wait: groups.MaxSession}
 	answer, err := s.Groups.ServeKafka(ctx, r)
 	if err != nil {
 		return nil, err
@@ -90,7 +90,7 @@ func (s *Service) Sync(ctx context.Context, group string, sync *classicgroup.Syn
 
 // Heartbeat implements broker.GroupService.Heartbeat.
 func (s *Service) Heartbeat(ctx context.Context, group string, by classicgroup.Caller) error {
-	_, err := s.Groups.ServeKafka(ctx, &coordinator.Request{Do: coordinator.ClassicBeat, Group: group, By: by})
+	_, err := s.Groups.ServeKafka(ctx, &groups.Request{Do: groups.ClassicBeat, Group: group, By: by})
 	return err
 }
 
@@ -104,7 +104,7 @@ func (s *Service) Leave(
 		)
 	}
 	answer, err := s.Groups.ServeKafka(
-		ctx, &coordinator.Request{Do: coordinator.Remove, Group: group, Leaving: members},
+		ctx, &groups.Request{Do: groups.Remove, Group: group, Leaving: members},
 	)
 	if err != nil {
 		return nil, err
@@ -130,12 +130,12 @@ func CheckSubscription(names []string) error {
 
 // Reconcile implements broker.GroupService.Reconcile. Call CheckSubscription first.
 func (s *Service) Reconcile(
-	ctx context.Context, group string, beat coordinator.Beat, visible Names,
-) (*coordinator.MemberView, error) {
+	ctx context.Context, group string, beat groups.Beat, visible Names,
+) (*groups.MemberView, error) {
 	if err := prepareBeat(ctx, &beat, visible); err != nil {
 		return nil, err
 	}
-	r := &coordinator.Request{Do: coordinator.Reconcile, Group: group, Beat: &beat}
+	r := &groups.Request{Do: groups.Reconcile, Group: group, Beat: &beat}
 	answer, err := s.Groups.ServeKafka(ctx, r)
 	if err != nil {
 		return nil, err
@@ -146,7 +146,7 @@ func (s *Service) Reconcile(
 			return nil, err
 		}
 		if !slices.Equal(own.Topics, ValidTopics(slices.Concat(own.Kafka.Names, matched))) {
-			r.Beat = &coordinator.Beat{Member: own.ID, Epoch: own.Epoch, Matches: matched}
+			r.Beat = &groups.Beat{Member: own.ID, Epoch: own.Epoch, Matches: matched}
 			if answer, err = s.Groups.ServeKafka(ctx, r); err != nil {
 				return nil, err
 			}
@@ -156,11 +156,11 @@ func (s *Service) Reconcile(
 }
 
 // prepareBeat normalizes the names of a heartbeat, checks its assignor and sets its Matches.
-func prepareBeat(ctx context.Context, beat *coordinator.Beat, visible Names) (err error) {
+func prepareBeat(ctx context.Context, beat *groups.Beat, visible Names) (err error) {
 	if beat.Names != nil {
 		beat.Names = append([]string{}, ValidTopics(beat.Names)...)
 	}
-	if a := beat.Assignor; a != "" && a != consumergroup.Sticky && a != consumergroup.Range {
+	if a := beat.Assignor; a != "" && a != groupstate.Sticky && a != groupstate.Range {
 		return classicgroup.UnsupportedAssignor
 	}
 	if beat.Matches = nil; beat.Pattern != nil {

@@ -5,17 +5,17 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/consumergroup"
-	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/consume/classicgroup"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/groupstate"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/coordination/classicgroup"
 )
 
 // OffsetCommit sets offsets of a group. A client that is no member can do so while the group is empty.
 type OffsetCommit struct {
 	Group   string
 	By      classicgroup.Caller
-	Offsets []consumergroup.Offset
+	Offsets []groupstate.Offset
 }
 
 // Staging makes a commit part of a transaction. The zero value commits at once.
@@ -33,9 +33,9 @@ func (s *Service) Commit(ctx context.Context, c OffsetCommit, stage Staging, err
 	if err != nil {
 		return nil, err
 	}
-	r := &coordinator.Request{Do: coordinator.StoreOffsets, Group: c.Group, By: c.By, Transaction: stage.Transaction}
+	r := &groups.Request{Do: groups.StoreOffsets, Group: c.Group, By: c.By, Transaction: stage.Transaction}
 	for i, o := range c.Offsets {
-		if errs[i] == nil && len(o.Detail.Metadata) > consumergroup.MaxMetadataBytes {
+		if errs[i] == nil && len(o.Detail.Metadata) > groupstate.MaxMetadataBytes {
 			errs[i] = classicgroup.MetadataTooLarge
 		}
 		if errs[i] == nil {
@@ -59,8 +59,8 @@ func (s *Service) Commit(ctx context.Context, c OffsetCommit, stage Staging, err
 }
 
 // checkPartitions sets the elements of errs that are nil and whose partitions do not exist.
-func (s *Service) checkPartitions(ctx context.Context, offsets []consumergroup.Offset, errs []error) error {
-	var allowed []consumergroup.Offset
+func (s *Service) checkPartitions(ctx context.Context, offsets []groupstate.Offset, errs []error) error {
+	var allowed []groupstate.Offset
 	for i, o := range offsets {
 		if errs[i] == nil {
 			allowed = append(allowed, o)
@@ -81,20 +81,20 @@ func (s *Service) checkPartitions(ctx context.Context, offsets []consumergroup.O
 
 // CommittedOffsets are the offsets of a group in the topics and views that the caller may describe.
 type CommittedOffsets struct {
-	Offsets  []consumergroup.Offset           // sorted by partition
-	Unstable map[consumergroup.Partition]bool // an open transaction has committed to these
-	Refused  map[string]error                 // by topic
+	Offsets  []groupstate.Offset           // sorted by partition
+	Unstable map[groupstate.Partition]bool // an open transaction has committed to these
+	Refused  map[string]error              // by topic
 }
 
 // Stored is the state of a group's offsets at its coordinator. Clients get it only through Select.
 type Stored struct {
-	offsets  []consumergroup.Offset
-	unstable []consumergroup.Partition
+	offsets  []groupstate.Offset
+	unstable []groupstate.Partition
 }
 
 // Load reads the offsets of a group, which need not exist.
 func (s *Service) Load(ctx context.Context, group string, by classicgroup.Caller) (Stored, error) {
-	r := &coordinator.Request{Do: coordinator.FetchOffsets, Group: group, By: by, Newest: true}
+	r := &groups.Request{Do: groups.FetchOffsets, Group: group, By: by, Newest: true}
 	answer, err := s.Groups.ServeKafka(ctx, r)
 	if err != nil {
 		return Stored{}, err
@@ -105,10 +105,10 @@ func (s *Service) Load(ctx context.Context, group string, by classicgroup.Caller
 // Select returns the offsets of some partitions, lowered where their records were lost and raised past their gaps. It
 // reuses the memory of stored.
 func (s *Service) Select(
-	ctx context.Context, stored Stored, wanted func(consumergroup.Partition) bool,
+	ctx context.Context, stored Stored, wanted func(groupstate.Partition) bool,
 ) (*CommittedOffsets, error) {
-	out := &CommittedOffsets{Unstable: map[consumergroup.Partition]bool{}}
-	out.Offsets = slices.DeleteFunc(stored.offsets, func(o consumergroup.Offset) bool { return !wanted(o.Partition) })
+	out := &CommittedOffsets{Unstable: map[groupstate.Partition]bool{}}
+	out.Offsets = slices.DeleteFunc(stored.offsets, func(o groupstate.Offset) bool { return !wanted(o.Partition) })
 	if err := s.rewind(ctx, out.Offsets); err != nil {
 		return nil, err
 	}
@@ -125,16 +125,16 @@ func (s *Service) Select(
 
 // DeleteOffsets implements broker.GroupService.DeleteOffsets. It treats errs as Commit does.
 func (s *Service) DeleteOffsets(
-	ctx context.Context, group string, partitions []consumergroup.Partition, errs []error,
+	ctx context.Context, group string, partitions []groupstate.Partition, errs []error,
 ) ([]error, error) {
-	offsets := make([]consumergroup.Offset, len(partitions))
+	offsets := make([]groupstate.Offset, len(partitions))
 	for i, p := range partitions {
 		offsets[i].Partition = p
 	}
 	if err := s.checkPartitions(ctx, offsets, errs); err != nil {
 		return nil, err
 	}
-	r := &coordinator.Request{Do: coordinator.DeleteOffsets, Group: group}
+	r := &groups.Request{Do: groups.DeleteOffsets, Group: group}
 	var indexes []int
 	for i, o := range offsets {
 		if errs[i] == nil {

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/wasmill/wasmill/core/broker/internal/position"
-	"github.com/wasmill/wasmill/core/consumergroup"
-	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/groupstate"
 	"github.com/wasmill/wasmill/core/errcode"
 )
 
@@ -14,13 +14,13 @@ import (
 // epoch and the log until the next commit replaces the offset.
 
 // describeLogs adds to a commit what its coordinator needs to choose the leader epochs of the offsets.
-func (s *Service) describeLogs(ctx context.Context, r *coordinator.Request) {
+func (s *Service) describeLogs(ctx context.Context, r *groups.Request) {
 	positions, recovery := make([]position.Position, len(r.Offsets)), s.Groups.Recovery()
 	for i := range r.Offsets {
 		o := &r.Offsets[i]
 		o.Detail.Recovery, positions[i] = recovery, positionOf(o, position.AnyEpoch)
 	}
-	r.Logs = make([]coordinator.LogState, len(positions))
+	r.Logs = make([]groups.LogState, len(positions))
 	for i, valid := range s.Groups.Positions.ValidateAll(ctx, positions) {
 		r.Logs[i].Partition = r.Offsets[i].Partition
 		if valid.Err != nil {
@@ -36,9 +36,9 @@ func (s *Service) describeLogs(ctx context.Context, r *coordinator.Request) {
 //
 // If a partition has no leader, its offset is withheld only when a loss is plausible: the topic is relaxed, or the
 // cluster was recovered after the commit. Otherwise one offline partition would stop consumers in all the others.
-func (s *Service) rewind(ctx context.Context, offsets []consumergroup.Offset) error {
+func (s *Service) rewind(ctx context.Context, offsets []groupstate.Offset) error {
 	var positions []position.Position
-	var checked []*consumergroup.Offset
+	var checked []*groupstate.Offset
 	recovery := s.Groups.Recovery()
 	for i := range offsets {
 		o := &offsets[i]
@@ -51,7 +51,7 @@ func (s *Service) rewind(ctx context.Context, offsets []consumergroup.Offset) er
 		recovered := max(o.Detail.Recovery, positions[i].LeaderEpoch) < recovery
 		switch {
 		case valid.Err == nil && valid.Offset < o.Offset:
-			o.Offset, o.Detail.LeaderEpoch, o.Detail.Gap = valid.Offset, -1, consumergroup.Gap{}
+			o.Offset, o.Detail.LeaderEpoch, o.Detail.Gap = valid.Offset, -1, groupstate.Gap{}
 		case valid.Err != nil && (recovered || !s.Groups.Positions.Durable(o.Topic)):
 			return errcode.New(errcode.CoordinatorNotAvailable,
 				"cannot validate the offset in %s/%d, which may have lost records; retry: %w", o.Topic, o.Number, valid.Err)
@@ -60,6 +60,6 @@ func (s *Service) rewind(ctx context.Context, offsets []consumergroup.Offset) er
 	return nil
 }
 
-func positionOf(o *consumergroup.Offset, epoch int32) position.Position {
+func positionOf(o *groupstate.Offset, epoch int32) position.Position {
 	return position.Position{Topic: o.Topic, Partition: o.Number, Offset: o.Offset, LeaderEpoch: epoch}
 }

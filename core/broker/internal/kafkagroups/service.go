@@ -11,7 +11,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/consume/groups"
 )
 
 // Service implements broker.GroupService. It is safe for concurrent use.
@@ -86,7 +86,7 @@ func (s *Service) leaders(ctx context.Context, t *catalog.TopicState, numbers []
 }
 
 // List returns the groups that this broker coordinates, without members and offsets.
-func (s *Service) List(ctx context.Context) ([]coordinator.View, error) {
+func (s *Service) List(ctx context.Context) ([]groups.View, error) {
 	all, err := s.Groups.Led(ctx)
 	for i := range all {
 		all[i].Topics, all[i].Offsets = nil, nil
@@ -95,7 +95,7 @@ func (s *Service) List(ctx context.Context) ([]coordinator.View, error) {
 }
 
 // Describe returns a group with its members, but without offsets.
-func (s *Service) Describe(ctx context.Context, name string) (*coordinator.View, error) {
+func (s *Service) Describe(ctx context.Context, name string) (*groups.View, error) {
 	v, err := s.Groups.Describe(ctx, name)
 	if err == nil {
 		v.Topics, v.Offsets = nil, nil

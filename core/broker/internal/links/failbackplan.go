@@ -9,14 +9,14 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/position"
+	"github.com/wasmill/wasmill/core/connect/link"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/link"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
-	"github.com/wasmill/wasmill/core/internal/transforms/flows"
-	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
+	"github.com/wasmill/wasmill/core/guard/auth"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/metadata/flow"
+	"github.com/wasmill/wasmill/core/storage/partition"
+	"github.com/wasmill/wasmill/core/stream/flows"
+	"github.com/wasmill/wasmill/core/stream/linkquery"
 )
 
 // Lineage answers linkquery.Question.Promotion.

@@ -3,7 +3,7 @@ package links
 import (
 	"context"
 
-	"github.com/wasmill/wasmill/core/internal/link"
+	"github.com/wasmill/wasmill/core/connect/link"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 

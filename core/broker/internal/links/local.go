@@ -9,13 +9,13 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/broker/internal/kafkagroups"
-	"github.com/wasmill/wasmill/core/consumergroup"
+	"github.com/wasmill/wasmill/core/connect/link"
+	"github.com/wasmill/wasmill/core/consume/groupstate"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/link"
-	"github.com/wasmill/wasmill/core/internal/schema/registry"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/schema/registry"
+	"github.com/wasmill/wasmill/core/storage/partition"
 )
 
 // local implements link.Local with the permissions of a link's creator.
@@ -78,12 +78,12 @@ func (l local) StopTopic(ctx context.Context, id metadata.TopicID, reason string
 	return err
 }
 
-func (l local) CopyOffsets(ctx context.Context, group string, offsets []consumergroup.Offset) (api.LinkedGroupState, error) {
+func (l local) CopyOffsets(ctx context.Context, group string, offsets []groupstate.Offset) (api.LinkedGroupState, error) {
 	if err := l.in.Allow(auth.Read, auth.Group.Named(group)); err != nil {
 		return "", errcode.From(err).Reword("%s; grant it, or exclude the group from the link", errcode.From(err).Detail)
 	}
 	image := l.Image()
-	offsets = slices.DeleteFunc(offsets, func(o consumergroup.Offset) bool { // promoted since the survey began
+	offsets = slices.DeleteFunc(offsets, func(o groupstate.Offset) bool { // promoted since the survey began
 		t := image.Topic(o.Topic)
 		return t == nil || t.Link == nil || t.Link.ID != l.in.Connector.ID
 	})

@@ -9,9 +9,9 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
-	"github.com/wasmill/wasmill/core/internal/link"
-	"github.com/wasmill/wasmill/core/internal/supervise"
+	"github.com/wasmill/wasmill/core/connect/link"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/task/supervise"
 )
 
 // WatchPromoted counts stranded records and resumes retention until ctx ends. It does not depend on the runs of links,

@@ -6,23 +6,23 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/wasmill/wasmill/core/coordinator"
-	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/queues"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // readers finds the positions of groups, queues, derivations and sinks. It lists groups and queues only once.
 type readers struct {
 	service *Service
-	groups  func() ([]coordinator.View, error)
-	queues  func() ([]dispatch.View, error)
+	groups  func() ([]groups.View, error)
+	queues  func() ([]queues.View, error)
 }
 
 func (s *Service) newReaders(ctx context.Context) readers {
 	return readers{
 		service: s,
-		groups:  sync.OnceValues(func() ([]coordinator.View, error) { return s.Groups.Groups.Views(ctx) }),
-		queues:  sync.OnceValues(func() ([]dispatch.View, error) { return s.Queues.Views(ctx) }),
+		groups:  sync.OnceValues(func() ([]groups.View, error) { return s.Groups.Groups.Views(ctx) }),
+		queues:  sync.OnceValues(func() ([]queues.View, error) { return s.Queues.Views(ctx) }),
 	}
 }
 

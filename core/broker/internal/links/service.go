@@ -10,21 +10,21 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/kafkagroups"
 	"github.com/wasmill/wasmill/core/broker/internal/position"
+	"github.com/wasmill/wasmill/core/connect/link"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/awsauth"
-	"github.com/wasmill/wasmill/core/internal/link"
-	"github.com/wasmill/wasmill/core/internal/security/auth"
-	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
+	"github.com/wasmill/wasmill/core/guard/admission"
+	"github.com/wasmill/wasmill/core/guard/auth"
+	"github.com/wasmill/wasmill/core/guard/awsauth"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/storage/partition"
+	"github.com/wasmill/wasmill/core/stream/linkquery"
 )
 
 // warnOfSkipsFor is how long skipped offsets make a cluster unhealthy. The status lists them for good.

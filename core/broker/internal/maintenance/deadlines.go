@@ -9,7 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
-	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/storage/partition"
 )
 
 // graceIntervals is how many maintenance intervals erasure may take after a deadline: the active segment is sealed, two

@@ -10,11 +10,11 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
-	"github.com/wasmill/wasmill/core/derive"
-	"github.com/wasmill/wasmill/core/dispatch"
-	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/connect/sink"
+	"github.com/wasmill/wasmill/core/consume/queues"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/storage/partition"
+	"github.com/wasmill/wasmill/core/stream/derive"
 )
 
 // queuesTimeout bounds how long unavailable queue coordinators delay a pass of compaction.
@@ -25,11 +25,11 @@ const queuesTimeout = 2 * time.Second
 type Readers struct {
 	Catalog *catalog.Catalog
 	Image   func() *metadata.Image
-	Queues  func(context.Context) ([]dispatch.View, error)
+	Queues  func(context.Context) ([]queues.View, error)
 	Every   time.Duration // the maintenance interval
 	Logger  *slog.Logger
 
-	queues  atomic.Pointer[[]dispatch.View] // the last complete list; nil before the first
+	queues  atomic.Pointer[[]queues.View] // the last complete list; nil before the first
 	lagging atomic.Pointer[[]api.LaggingReader]
 	late    map[readerInReplica]lateness // only Check uses it
 }

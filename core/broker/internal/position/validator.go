@@ -12,9 +12,9 @@ import (
 	"math"
 
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
+	"github.com/wasmill/wasmill/core/broker/internal/peerapi"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/peerapi"
 )
 
 // AnyEpoch is a Position.LeaderEpoch that every record satisfies. It serves to learn the epoch for a new position.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
-	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )

@@ -7,11 +7,11 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/schema/builtin"
-	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/metadata/flow"
+	"github.com/wasmill/wasmill/core/stream/builtin"
+	"github.com/wasmill/wasmill/core/stream/flows"
+	"github.com/wasmill/wasmill/core/stream/transform"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/wasmill/wasmill/core/internal/schema"
-	"github.com/wasmill/wasmill/core/internal/schema/builtin"
+	"github.com/wasmill/wasmill/core/schema"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 )
 
 // doubtfulPaths match paths that probably hide nothing. The plugins accept them because they are valid JSON keys.

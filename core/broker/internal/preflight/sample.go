@@ -8,8 +8,8 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/schema"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 

@@ -5,10 +5,10 @@ import (
 	"context"
 	"slices"
 
-	"github.com/wasmill/wasmill/core/internal/schema"
-	"github.com/wasmill/wasmill/core/internal/schema/registry"
-	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/schema"
+	"github.com/wasmill/wasmill/core/schema/registry"
+	"github.com/wasmill/wasmill/core/schema/workmem"
 )
 
 // maxSchemas bounds both the schemas of records and the versions of a subject that a check looks at.

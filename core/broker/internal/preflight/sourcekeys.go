@@ -8,11 +8,11 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/schema"
-	"github.com/wasmill/wasmill/core/internal/schema/builtin"
-	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/metadata/flow"
+	"github.com/wasmill/wasmill/core/schema"
+	"github.com/wasmill/wasmill/core/stream/builtin"
+	"github.com/wasmill/wasmill/core/stream/flows"
 )
 
 // exposedKey is a pipeline, view or derivation that redacts a field which a source has copied into the key.

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
-	"github.com/wasmill/wasmill/core/internal/schema"
-	"github.com/wasmill/wasmill/core/internal/schema/builtin"
+	"github.com/wasmill/wasmill/core/schema"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 

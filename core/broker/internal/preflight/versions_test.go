@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/broker"
-	"github.com/wasmill/wasmill/core/internal/schema/registry"
+	"github.com/wasmill/wasmill/core/schema/registry"
 )
 
 // Records keep the fields of a soft-deleted version, so a mask must be able to name them.

@@ -7,14 +7,14 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/peerapi"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/peerapi"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/storage/partition"
+	"github.com/wasmill/wasmill/core/stream/derive"
+	"github.com/wasmill/wasmill/core/stream/transform"
 )
 
 // Destination is a partition that a request or a derivation writes to, whichever broker leads it. It implements

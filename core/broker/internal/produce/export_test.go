@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/stream/transform"
 )
 
 func (w *Writer) Locks() *routingLocks { return w.routing }

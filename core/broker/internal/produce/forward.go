@@ -5,11 +5,11 @@ import (
 	"errors"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/peerapi"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/stream/transform"
 )
 
 // passOn sends a whole request to the broker that leads its partition, as it came: that one checks it. The error is

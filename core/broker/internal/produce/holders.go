@@ -5,8 +5,8 @@ import (
 	"iter"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/storage/partition"
+	"github.com/wasmill/wasmill/core/stream/transform"
 )
 
 // holders returns the topics of a plan that have some of the batch: all of them if a topic of the plan was deleted, and

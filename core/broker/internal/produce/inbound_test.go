@@ -14,12 +14,12 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
-	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/consume/queues"
+	"github.com/wasmill/wasmill/core/consume/queuestate"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
+	"github.com/wasmill/wasmill/core/storage/partition"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
@@ -269,9 +269,9 @@ func TestQueueLetterPassesEachPipelineOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		job, err := b.Receive(t.Context(), "jobs", dispatch.Want{Wait: time.Minute})
+		job, err := b.Receive(t.Context(), "jobs", queues.Want{Wait: time.Minute})
 		if err == nil {
-			err = b.Settle(t.Context(), "jobs", queue.Reject, api.QueueSettle{Receipts: []string{job.Receipts()[0].String()}})
+			err = b.Settle(t.Context(), "jobs", queuestate.Reject, api.QueueSettle{Receipts: []string{job.Receipts()[0].String()}})
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -5,12 +5,12 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
-	"github.com/wasmill/wasmill/core/controller"
-	"github.com/wasmill/wasmill/core/datadir"
-	"github.com/wasmill/wasmill/core/derive"
-	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/cluster/controller"
+	"github.com/wasmill/wasmill/core/connect/sink"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/storage/datadir"
+	"github.com/wasmill/wasmill/core/storage/partition"
+	"github.com/wasmill/wasmill/core/stream/derive"
 )
 
 // Origins decides when partitions may forget the positions of derivations, sinks and routing producers.

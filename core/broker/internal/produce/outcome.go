@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/stream/transform"
 )
 
 // outcome collects what became of a produce request. It is safe for concurrent use until finish.

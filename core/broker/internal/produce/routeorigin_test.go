@@ -7,8 +7,8 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record/recordtest"
+	"github.com/wasmill/wasmill/core/storage/partition"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 

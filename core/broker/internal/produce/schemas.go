@@ -3,7 +3,7 @@ package produce
 import (
 	"context"
 
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/stream/transform"
 )
 
 // checkSchemas refuses a request with a record that lacks a schema which the topic requires.

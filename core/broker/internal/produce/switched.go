@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/schema/builtin"
-	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
-	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/storage/partition"
+	"github.com/wasmill/wasmill/core/stream/builtin"
+	"github.com/wasmill/wasmill/core/stream/shuffle"
+	"github.com/wasmill/wasmill/core/stream/transform"
 )
 
 // checkNotSwitched refuses to finish a batch with a replaced version of the pipeline if the missing records would then pass the

@@ -3,8 +3,8 @@ package produce
 import (
 	"math"
 
-	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/stream/streamtime"
 )
 
 // timestamps are those that the records of the request may have.

@@ -4,12 +4,12 @@ import (
 	"context"
 	"slices"
 
+	"github.com/wasmill/wasmill/core/broker/internal/peerapi"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/remedy"
-	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/peerapi"
+	"github.com/wasmill/wasmill/core/errcode/remedy"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/storage/partition"
 )
 
 // Transactions connects writes to the coordinators of their transactions.

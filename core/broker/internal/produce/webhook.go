@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/wasmill/wasmill/core/broker/internal/peerapi"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/backoff"
-	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/storage/partition"
+	"github.com/wasmill/wasmill/core/stream/transform"
+	"github.com/wasmill/wasmill/core/task/backoff"
 )
 
 // A webhook is a request with a key (see once.go) that differs in three ways, because its sender cannot be told to

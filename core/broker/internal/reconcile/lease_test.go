@@ -13,8 +13,8 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/replica/replicatest"
+	"github.com/wasmill/wasmill/core/storage/partition"
+	"github.com/wasmill/wasmill/core/storage/replica/replicatest"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/stream/transform"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 

@@ -10,10 +10,10 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/lease"
-	"github.com/wasmill/wasmill/core/derive"
-	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/stream/derive"
+	"github.com/wasmill/wasmill/core/stream/transform"
+	"github.com/wasmill/wasmill/core/task/backoff"
 )
 
 // Reconciler makes the broker serve what the metadata says: it opens and removes partitions, loads pipelines

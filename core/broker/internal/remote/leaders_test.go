@@ -5,7 +5,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/wasmill/wasmill/core/peerapi"
+	"github.com/wasmill/wasmill/core/broker/internal/peerapi"
 	"github.com/wasmill/wasmill/raftstore/peer"
 )
 

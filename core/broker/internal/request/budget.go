@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/wasmill/wasmill/core/internal/security/quota"
+	"github.com/wasmill/wasmill/core/guard/quota"
 )
 
 var logRate = quota.Rate{PerSecond: 20, Burst: 1000}

@@ -3,7 +3,7 @@ package request
 import (
 	"context"
 
-	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/guard/auth"
 )
 
 // Caller identifies the client that sent a request.

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/guard/admission"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/wasm/engine"

@@ -15,9 +15,9 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
-	"github.com/wasmill/wasmill/core/controller"
+	"github.com/wasmill/wasmill/core/cluster/controller"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/security/secretkey"
+	"github.com/wasmill/wasmill/core/guard/secretkey"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 

@@ -8,11 +8,11 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/consumergroup"
-	"github.com/wasmill/wasmill/core/coordinator"
-	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/groupstate"
+	"github.com/wasmill/wasmill/core/consume/queues"
+	"github.com/wasmill/wasmill/core/consume/shareconfig"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/coordination/shareconfig"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -60,7 +60,7 @@ func (s *Service) Configure(ctx context.Context, group string, c Change, allow f
 	if c.ValidateOnly {
 		return nil
 	}
-	if _, err := s.ask(ctx, &coordinator.Request{Do: coordinator.Configure, Group: group, Settings: c.Values, Replace: c.Replace}); err != nil {
+	if _, err := s.ask(ctx, &groups.Request{Do: groups.Configure, Group: group, Settings: c.Values, Replace: c.Replace}); err != nil {
 		return err
 	}
 	request.LogCall(ctx, s.groups.Logger, "share group configured", "group", group)
@@ -105,13 +105,13 @@ func (s *Service) Positions(ctx context.Context, group string, wanted func(topic
 // change.
 type Stopped struct {
 	s    *Service
-	view *coordinator.View
+	view *groups.View
 }
 
 // Stopped returns a share group for a change of its positions. If create is set, a missing group is created.
 func (s *Service) Stopped(ctx context.Context, group string, create bool) (*Stopped, error) {
 	if create {
-		if _, err := s.ask(ctx, &coordinator.Request{Do: coordinator.OpenShare, Group: group}); err != nil {
+		if _, err := s.ask(ctx, &groups.Request{Do: groups.OpenShare, Group: group}); err != nil {
 			return nil, err
 		}
 	}
@@ -119,8 +119,8 @@ func (s *Service) Stopped(ctx context.Context, group string, create bool) (*Stop
 	switch {
 	case err != nil:
 		return nil, err
-	case v.Kind != consumergroup.Share:
-		return nil, coordinator.ErrNoShareGroup(group)
+	case v.Kind != groupstate.Share:
+		return nil, groups.ErrNoShareGroup(group)
 	case v.Count > 0:
 		return nil, errcode.New(errcode.NonEmptyGroup, "share group %q has members; stop them, and retry when they have left", group)
 	}
@@ -158,7 +158,7 @@ func (g *Stopped) Forget(ctx context.Context, topic string) error {
 	if metadata.CheckName(errcode.InvalidTopic, "topic", topic) != nil {
 		return missing
 	}
-	_, err := g.s.queues.Ask(ctx, g.view.Name, topic, dispatch.Request{Do: dispatch.Delete})
+	_, err := g.s.queues.Ask(ctx, g.view.Name, topic, queues.Request{Do: queues.Delete})
 	if errcode.Is(err, errcode.UnknownQueue) {
 		return missing
 	}

@@ -9,9 +9,9 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/consume/queues"
+	"github.com/wasmill/wasmill/core/consume/queuestate"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/queue"
 )
 
 const (
@@ -46,7 +46,7 @@ type Topic struct {
 
 	Err      error           // of all partitions; a topic that has one is not read
 	Failed   map[int32]error // the partitions that this broker does not lead
-	Received dispatch.Received
+	Received queues.Received
 	// Unsure means that Err comes from the request for records, which may have leased some.
 	Unsure bool
 
@@ -69,7 +69,7 @@ func (s *Service) Fetch(ctx context.Context, f *Fetch, allow AllowWrite) {
 		}
 	}
 	rand.Shuffle(len(topics), func(i, j int) { topics[i], topics[j] = topics[j], topics[i] })
-	want := dispatch.Want{MaxRecords: min(f.MaxRecords, maxRecords), MaxBytes: min(max(f.MaxBytes, 1), maxBytes), Lease: f.Lease}
+	want := queues.Want{MaxRecords: min(f.MaxRecords, maxRecords), MaxBytes: min(max(f.MaxBytes, 1), maxBytes), Lease: f.Lease}
 	for done := len(topics) == 0 || want.MaxRecords <= 0; !done; {
 		if len(topics) == 1 {
 			want.Wait = max(0, time.Until(until))
@@ -82,7 +82,7 @@ func (s *Service) Fetch(ctx context.Context, f *Fetch, allow AllowWrite) {
 
 // receiveAll asks the topics in turn until the response is full, and reports whether one has records or an error. Each queue
 // returns its first record whatever its size, but only the first record of the response may exceed the limit.
-func (s *Service) receiveAll(ctx context.Context, f *Fetch, topics []*Topic, want dispatch.Want, allow AllowWrite) bool {
+func (s *Service) receiveAll(ctx context.Context, f *Fetch, topics []*Topic, want queues.Want, allow AllowWrite) bool {
 	var failed, received bool
 	for _, t := range topics {
 		if want.MaxRecords <= 0 || want.MaxBytes <= 0 {
@@ -125,7 +125,7 @@ func (s *Service) locate(t *Topic) {
 }
 
 // receive leases records of one topic. It creates the topic's queue if necessary.
-func (s *Service) receive(ctx context.Context, f *Fetch, t *Topic, want dispatch.Want, allow AllowWrite) error {
+func (s *Service) receive(ctx context.Context, f *Fetch, t *Topic, want queues.Want, allow AllowWrite) error {
 	err := s.receiveBound(ctx, f, t, want, allow)
 	if errcode.Is(err, errcode.UnknownQueue) {
 		if err = s.create(ctx, f.Group, t.Name, allow); err == nil {
@@ -135,7 +135,7 @@ func (s *Service) receive(ctx context.Context, f *Fetch, t *Topic, want dispatch
 	return err
 }
 
-func (s *Service) receiveBound(ctx context.Context, f *Fetch, t *Topic, want dispatch.Want, allow AllowWrite) error {
+func (s *Service) receiveBound(ctx context.Context, f *Fetch, t *Topic, want queues.Want, allow AllowWrite) error {
 	g, err := s.lookUp(ctx, f.Group)
 	if err != nil {
 		return err
@@ -148,7 +148,7 @@ func (s *Service) receiveBound(ctx context.Context, f *Fetch, t *Topic, want dis
 	if err := s.bind(ctx, g, b); err != nil {
 		return err
 	}
-	answer, err := s.queues.Ask(ctx, f.Group, t.Name, dispatch.Request{Do: dispatch.Receive, Partitions: t.led, Want: want})
+	answer, err := s.queues.Ask(ctx, f.Group, t.Name, queues.Request{Do: queues.Receive, Partitions: t.led, Want: want})
 	if errcode.Is(err, errcode.AuthorizationFailed) { // the queue is detached until a fetch with newer metadata binds it
 		return errcode.New(errcode.UnknownTopicOrPartition, "%q was deleted and created again during the request; retry", t.Name)
 	}
@@ -175,7 +175,7 @@ func (s *Service) await(ctx context.Context, group string, topics []*Topic, wait
 	for _, t := range topics {
 		peeks.Go(func() {
 			defer cancel()
-			peek := dispatch.Request{Do: dispatch.Receive, Partitions: t.led, Want: dispatch.Want{MaxRecords: 1, Wait: wait, Peek: true}}
+			peek := queues.Request{Do: queues.Receive, Partitions: t.led, Want: queues.Want{MaxRecords: 1, Wait: wait, Peek: true}}
 			if _, err := s.queues.Ask(ctx, group, t.Name, peek); err != nil {
 				request.Rest(ctx, min(wait, peekWait)) // the next receive reports the error
 			}
@@ -187,32 +187,32 @@ func (s *Service) await(ctx context.Context, group string, topics []*Topic, wait
 // Undo gives back the records of a topic that no consumer has seen, without counting their delivery.
 func (s *Service) Undo(ctx context.Context, session Session, t *Topic) {
 	got := t.Received
-	t.Received = dispatch.Received{}
+	t.Received = queues.Received{}
 	if len(got.Records) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTimeout)
 	defer cancel()
-	r := dispatch.Request{Do: dispatch.Settle, Action: queue.Undo, Receipts: got.Receipts()}
+	r := queues.Request{Do: queues.Settle, Action: queuestate.Undo, Receipts: got.Receipts()}
 	if _, err := s.queues.Ask(ctx, session.Group, t.Name, r); err != nil {
 		s.groups.Logger.Warn("records that were not sent stay leased", "group", session.Group, "topic", t.Name, "error", err)
 	}
 }
 
 // Acknowledge implements broker.ShareService.Acknowledge.
-func (s *Service) Acknowledge(ctx context.Context, session Session, topic string, acks []dispatch.PartitionActions, fetching bool) []error {
+func (s *Service) Acknowledge(ctx context.Context, session Session, topic string, acks []queues.PartitionActions, fetching bool) []error {
 	// The acknowledgments of a client that has disconnected still count.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTimeout)
 	defer cancel()
 	errs := make([]error, len(acks))
-	r := dispatch.Request{Do: dispatch.SettleRanges, Source: s.queues.Source(topic), Lease: session.Lease, Receiving: fetching}
+	r := queues.Request{Do: queues.SettleRanges, Source: s.queues.Source(topic), Lease: session.Lease, Receiving: fetching}
 	g, err := s.lookUp(ctx, session.Group)
 	if err != nil {
 		return slices.Repeat([]error{err}, len(acks))
 	}
 	var asked []int
 	for i, p := range acks {
-		if !g.settings.Renew && slices.ContainsFunc(p.Actions, func(a queue.RangeAction) bool { return a.Action == queue.Extend }) {
+		if !g.settings.Renew && slices.ContainsFunc(p.Actions, func(a queuestate.RangeAction) bool { return a.Action == queuestate.Extend }) {
 			errs[i] = errcode.New(errcode.InvalidRecordState, "the group does not renew locks; set share.renew.acknowledge.enable")
 		} else {
 			asked, r.Ranges = append(asked, i), append(r.Ranges, p)
@@ -240,7 +240,7 @@ func (s *Service) Lock(group string) time.Duration {
 // Close implements broker.ShareService.Close.
 func (s *Service) Close(ctx context.Context, session Session, topics []string) {
 	for _, topic := range topics {
-		_, err := s.queues.Ask(ctx, session.Group, topic, dispatch.Request{Do: dispatch.EndLeases, Lease: session.Lease})
+		_, err := s.queues.Ask(ctx, session.Group, topic, queues.Request{Do: queues.EndLeases, Lease: session.Lease})
 		if err != nil && !errcode.Is(err, errcode.UnknownQueue) {
 			s.groups.Logger.Info("the records of a closed share session stay leased", "group", session.Group, "topic", topic, "error", err)
 			return // the other queues have the same coordinator

@@ -10,10 +10,10 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
-	"github.com/wasmill/wasmill/core/consumergroup"
-	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/consume/groups"
+	"github.com/wasmill/wasmill/core/consume/groupstate"
+	"github.com/wasmill/wasmill/core/consume/shareconfig"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/coordination/shareconfig"
 )
 
 const (
@@ -48,7 +48,7 @@ func New(groups *coordination.Groups, queues *coordination.Queues) *Service {
 }
 
 // ask has a request carried out by the group's coordinator.
-func (s *Service) ask(ctx context.Context, r *coordinator.Request) (*coordinator.Answer, error) {
+func (s *Service) ask(ctx context.Context, r *groups.Request) (*groups.Answer, error) {
 	if err := coordination.CheckGroupID(r.Group); err != nil {
 		return nil, err
 	}
@@ -56,8 +56,8 @@ func (s *Service) ask(ctx context.Context, r *coordinator.Request) (*coordinator
 }
 
 // inspect describes any group without its members. A missing one has no kind.
-func (s *Service) inspect(ctx context.Context, group string) (*coordinator.View, error) {
-	answer, err := s.ask(ctx, &coordinator.Request{Do: coordinator.Inspect, Group: group})
+func (s *Service) inspect(ctx context.Context, group string) (*groups.View, error) {
+	answer, err := s.ask(ctx, &groups.Request{Do: groups.Inspect, Group: group})
 	if err != nil {
 		return nil, err
 	}
@@ -72,8 +72,8 @@ type Member struct {
 }
 
 // Heartbeat implements broker.ShareService.Heartbeat.
-func (s *Service) Heartbeat(ctx context.Context, group string, beat coordinator.Beat) (*Member, error) {
-	answer, err := s.ask(ctx, &coordinator.Request{Do: coordinator.ShareBeat, Group: group, Beat: &beat})
+func (s *Service) Heartbeat(ctx context.Context, group string, beat groups.Beat) (*Member, error) {
+	answer, err := s.ask(ctx, &groups.Request{Do: groups.ShareBeat, Group: group, Beat: &beat})
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func (s *Service) lookUp(ctx context.Context, group string) (*knownGroup, error)
 }
 
 // reload reads a share group from its coordinator.
-func (s *Service) reload(ctx context.Context, group string) (*knownGroup, *coordinator.View, error) {
+func (s *Service) reload(ctx context.Context, group string) (*knownGroup, *groups.View, error) {
 	v, err := s.inspect(ctx, group)
 	if err != nil {
 		return nil, nil, err
@@ -120,9 +120,9 @@ func (s *Service) reload(ctx context.Context, group string) (*knownGroup, *coord
 		maps.DeleteFunc(s.known, func(_ string, g *knownGroup) bool { return time.Since(g.checked) > forgetAfter })
 		s.swept = time.Now()
 	}
-	if v.Kind != consumergroup.Share {
+	if v.Kind != groupstate.Share {
 		delete(s.known, group)
-		return nil, nil, coordinator.ErrNoShareGroup(group)
+		return nil, nil, groups.ErrNoShareGroup(group)
 	}
 	g := &knownGroup{
 		settings: shareconfig.Of(v.Settings.Values), revision: v.Settings.Revision,

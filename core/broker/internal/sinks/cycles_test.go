@@ -8,7 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
+	"github.com/wasmill/wasmill/core/record/hopcount"
 	"github.com/wasmill/wasmill/wasm/javascript"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )

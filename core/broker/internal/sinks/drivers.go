@@ -6,12 +6,12 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/api/settings"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
+	"github.com/wasmill/wasmill/core/connect/sink"
+	"github.com/wasmill/wasmill/core/connect/sink/httpsink"
+	"github.com/wasmill/wasmill/core/connect/sink/iceberg"
+	"github.com/wasmill/wasmill/core/connect/sink/kafkasink"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/awsauth"
-	"github.com/wasmill/wasmill/core/internal/sink"
-	"github.com/wasmill/wasmill/core/internal/sink/httpsink"
-	"github.com/wasmill/wasmill/core/internal/sink/iceberg"
-	"github.com/wasmill/wasmill/core/internal/sink/kafkasink"
+	"github.com/wasmill/wasmill/core/guard/awsauth"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 

@@ -8,10 +8,10 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
-	"github.com/wasmill/wasmill/core/internal/sink"
-	"github.com/wasmill/wasmill/core/internal/sink/kafkasink"
+	"github.com/wasmill/wasmill/core/connect/sink"
+	"github.com/wasmill/wasmill/core/connect/sink/kafkasink"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/storage/partition"
 )
 
 const (

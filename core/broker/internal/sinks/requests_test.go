@@ -17,9 +17,9 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/schema"
-	"github.com/wasmill/wasmill/core/internal/schema/registry"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/schema"
+	"github.com/wasmill/wasmill/core/schema/registry"
 )
 
 func (e *endpoint) requestLines() (lines []string) {

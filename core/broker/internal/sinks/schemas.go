@@ -7,11 +7,11 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
-	"github.com/wasmill/wasmill/core/internal/schema/registry"
-	"github.com/wasmill/wasmill/core/internal/schema/serde"
-	"github.com/wasmill/wasmill/core/internal/sink"
-	"github.com/wasmill/wasmill/core/internal/sink/kafkasink"
+	"github.com/wasmill/wasmill/core/connect/sink"
+	"github.com/wasmill/wasmill/core/connect/sink/kafkasink"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/schema/registry"
+	"github.com/wasmill/wasmill/core/schema/serde"
 )
 
 // registryWait bounds the delay that an unavailable registry adds to a description.

@@ -15,12 +15,12 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
+	"github.com/wasmill/wasmill/core/connect/sink"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/awsauth"
-	"github.com/wasmill/wasmill/core/internal/schema/serde"
-	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/guard/awsauth"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/schema/serde"
 )
 
 // Service implements connectors.Kind.

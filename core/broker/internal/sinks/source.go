@@ -7,11 +7,11 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
+	"github.com/wasmill/wasmill/core/connect/sink"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/sink"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/replica"
+	"github.com/wasmill/wasmill/core/storage/partition"
+	"github.com/wasmill/wasmill/core/storage/replica"
 )
 
 // source implements sink.Source.

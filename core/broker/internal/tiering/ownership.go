@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wasmill/wasmill/core/cluster/witness"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/tier"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/witness"
+	"github.com/wasmill/wasmill/core/storage/tier"
 )
 
 const firstCheckRetry = 100 * time.Millisecond

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
-	"github.com/wasmill/wasmill/core/internal/tier"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/storage/partition"
+	"github.com/wasmill/wasmill/core/storage/tier"
 )
 
 const (

@@ -5,10 +5,10 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/wasmill/wasmill/core/cluster/witness"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/tier"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/witness"
+	"github.com/wasmill/wasmill/core/storage/tier"
 )
 
 // Origins returns the directories of the ancestors that have used the store, and whose objects the cluster has not adopted.

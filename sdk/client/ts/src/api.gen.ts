@@ -1,4 +1,4 @@
-// Code generated from core/httpapi/openapi.json by "make generate". DO NOT EDIT.
+// Code generated from core/server/httpapi/openapi.json by "make generate". DO NOT EDIT.
 
 /** The other fields of a fetch response are ignored, so a fetch response is a valid produce body. */
 export interface RecordList {

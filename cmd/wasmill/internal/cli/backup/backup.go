@@ -20,7 +20,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/env"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/offline"
+	"github.com/wasmill/wasmill/core/offline/backup"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -50,7 +50,7 @@ type backupInfo struct {
 	Incomplete []string `json:"incomplete,omitempty"` // topics with missing records
 }
 
-func describeBackup(m *offline.Manifest) backupInfo {
+func describeBackup(m *backup.Manifest) backupInfo {
 	info := backupInfo{
 		ID: m.ID, ClusterID: m.ClusterID, TakenAt: m.TakenAt, Partitions: len(m.Partitions), Bytes: m.Bytes(),
 		Incomplete: m.IncompleteTopics(),
@@ -69,7 +69,7 @@ func (b backupInfo) state() string {
 }
 
 // incomplete returns the partial failure of a backup with missing records, or nil.
-func incomplete(m *offline.Manifest) error {
+func incomplete(m *backup.Manifest) error {
 	if err := m.Incomplete(); err != nil {
 		return exit.Hinted(exit.InPart(err), "All other records can be restored from this backup. Repair the tier store, "+
 			"or give up the lost records with 'wasmill topic purge', then take a new backup.")
@@ -94,7 +94,7 @@ func (b backupInfo) contents() string {
 }
 
 func (a commands) backupCreateCommand() *cobra.Command {
-	f, o := &storeFlags{Env: a.Env}, offline.CreateOptions{Version: a.Version}
+	f, o := &storeFlags{Env: a.Env}, backup.CreateOptions{Version: a.Version}
 	cmd := &cobra.Command{
 		Use:   "create LOCATION",
 		Short: "Back up the cluster while it runs",
@@ -114,8 +114,8 @@ If the tier store has lost records, the backup holds all others, names the topic
 			}
 			defer source.Close()
 			o.Source = source
-			var created *offline.Created
-			err = f.with(cmd, given[0], func(r *offline.Repository) (err error) {
+			var created *backup.Created
+			err = f.with(cmd, given[0], func(r *backup.Repository) (err error) {
 				r.OnNewCut = func(cause error) { a.Say("Continuing from a newer cut, because of: %v", cause) }
 				created, err = r.Create(cmd.Context(), o)
 				return err
@@ -136,7 +136,7 @@ If the tier store has lost records, the backup holds all others, names the topic
 	return f.addTo(cmd, true)
 }
 
-func (a commands) printCreated(c *offline.Created) error {
+func (a commands) printCreated(c *backup.Created) error {
 	if c.Forked {
 		a.Warn("the location has other backups with this cluster id, but from other data directories or with other " +
 			"records; this cluster may be a copy. Its backups are kept separately: prune counts each series on its own, " +
@@ -165,12 +165,12 @@ func (a commands) backupListCommand() *cobra.Command {
 		Example: "  wasmill backup list /backup/wasmill",
 		Args:    cmdline.Args(1, 1),
 		RunE: func(cmd *cobra.Command, given []string) error {
-			return f.with(cmd, given[0], func(r *offline.Repository) error { return listBackups(cmd.Context(), a.Env, r) })
+			return f.with(cmd, given[0], func(r *backup.Repository) error { return listBackups(cmd.Context(), a.Env, r) })
 		},
 	}, false)
 }
 
-func listBackups(ctx context.Context, a *env.Env, r *offline.Repository) error {
+func listBackups(ctx context.Context, a *env.Env, r *backup.Repository) error {
 	ids, err := r.IDs(ctx)
 	if err != nil {
 		return err
@@ -180,7 +180,7 @@ func listBackups(ctx context.Context, a *env.Env, r *offline.Repository) error {
 	for _, id := range ids {
 		m, err := r.Manifest(ctx, id)
 		switch {
-		case errors.Is(err, offline.ErrDamaged), errors.Is(err, offline.ErrNewer):
+		case errors.Is(err, backup.ErrDamaged), errors.Is(err, backup.ErrNewer):
 			list, unreadable = append(list, backupInfo{ID: id, Error: err.Error()}), append(unreadable, err)
 			t.AppendRow(table.Row{id, "unreadable", "-", "-", "-", "-", "-"})
 		case err != nil:
@@ -206,8 +206,8 @@ func (a commands) backupVerifyCommand() *cobra.Command {
 		Example: "  wasmill backup verify /backup/wasmill",
 		Args:    cmdline.Args(1, 1),
 		RunE: func(cmd *cobra.Command, given []string) error {
-			var m *offline.Manifest
-			err := f.with(cmd, given[0], func(r *offline.Repository) (err error) {
+			var m *backup.Manifest
+			err := f.with(cmd, given[0], func(r *backup.Repository) (err error) {
 				if m, err = r.Find(cmd.Context(), id); err != nil {
 					return err
 				}
@@ -233,7 +233,7 @@ func (a commands) backupVerifyCommand() *cobra.Command {
 }
 
 func (a commands) backupPruneCommand() *cobra.Command {
-	f, o := &storeFlags{Env: a.Env}, offline.PruneOptions{}
+	f, o := &storeFlags{Env: a.Env}, backup.PruneOptions{}
 	cmd := &cobra.Command{
 		Use:     "prune LOCATION --keep N",
 		Short:   "Delete old backups and the chunks that only they need",
@@ -260,15 +260,15 @@ func (a commands) backupDeleteCommand() *cobra.Command {
 		Example: "  wasmill backup delete /backup/wasmill 20260301T020000.000Z-M2XVQOTK",
 		Args:    cmdline.Args(2, -1),
 		RunE: func(cmd *cobra.Command, given []string) error {
-			return pruneBackups(f, cmd, given[0], offline.PruneOptions{Delete: given[1:]})
+			return pruneBackups(f, cmd, given[0], backup.PruneOptions{Delete: given[1:]})
 		},
 	}
 	f.encryption.addTo(cmd, "s3", "LOCATION") // for the lock
 	return f.addTo(cmd, false)
 }
 
-func pruneBackups(f *storeFlags, cmd *cobra.Command, location string, o offline.PruneOptions) error {
-	return f.with(cmd, location, func(r *offline.Repository) error {
+func pruneBackups(f *storeFlags, cmd *cobra.Command, location string, o backup.PruneOptions) error {
+	return f.with(cmd, location, func(r *backup.Repository) error {
 		pruned, err := r.Prune(cmd.Context(), o)
 		if err != nil {
 			return err

@@ -18,8 +18,9 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/env"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
-	"github.com/wasmill/wasmill/core/datadir"
-	"github.com/wasmill/wasmill/core/offline"
+	"github.com/wasmill/wasmill/core/offline/backup"
+	"github.com/wasmill/wasmill/core/storage/datadir"
+	"github.com/wasmill/wasmill/core/storage/objectstore"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -55,8 +56,8 @@ func (f *storeFlags) addTo(cmd *cobra.Command, transfers bool) *cobra.Command {
 }
 
 // with runs use with the repository at a location, shows progress and adds a remedy to errors.
-func (f *storeFlags) with(cmd *cobra.Command, location string, use func(*offline.Repository) error) error {
-	store, err := offline.OpenStore(location, f.endpoint, f.Getenv, f.storeTimeout)
+func (f *storeFlags) with(cmd *cobra.Command, location string, use func(*backup.Repository) error) error {
+	store, err := objectstore.Open(location, f.endpoint, f.Getenv, f.storeTimeout)
 	if err == nil {
 		err = store.Encrypt(f.encryption.kind, f.encryption.kmsKeyID)
 	}
@@ -66,7 +67,7 @@ func (f *storeFlags) with(cmd *cobra.Command, location string, use func(*offline
 	if f.storeTimeout <= 0 {
 		return exit.Usagef(cmd, "--store-timeout must be positive")
 	}
-	r := &offline.Repository{Store: store}
+	r := &backup.Repository{Store: store}
 	if f.rate != "" {
 		n, err := humanize.ParseBytes(strings.TrimSuffix(f.rate, "/s"))
 		if err != nil || n > math.MaxInt64 {
@@ -84,25 +85,25 @@ func (f *storeFlags) with(cmd *cobra.Command, location string, use func(*offline
 
 func explainBackupError(err error, location string) error {
 	switch {
-	case errors.Is(err, offline.ErrNoBackup):
+	case errors.Is(err, backup.ErrNoBackup):
 		return exit.Hinted(missingBackup{err}, "Check the location with 'wasmill backup list "+location+"'.")
-	case errors.Is(err, offline.ErrNoTopic):
+	case errors.Is(err, backup.ErrNoTopic):
 		return exit.Hinted(missingBackup{err}, "Select an older backup from 'wasmill backup list "+location+"' with --backup.")
-	case errors.Is(err, offline.ErrIncomplete):
+	case errors.Is(err, backup.ErrIncomplete):
 		return exit.Hinted(err, "Nothing was changed. Select a complete backup with --backup, or restore the remaining "+
 			"records with --allow-incomplete.")
-	case errors.Is(err, offline.ErrNewer):
+	case errors.Is(err, backup.ErrNewer):
 		return exit.Hinted(err, "Use the version of Wasmill that wrote the backup, or a later one.")
-	case errors.Is(err, offline.ErrDamaged):
+	case errors.Is(err, backup.ErrDamaged):
 		return exit.Hinted(err, "Choose another backup from 'wasmill backup list', or take a new one with --full. "+
 			"Remove the damaged one with 'wasmill backup delete'.")
-	case errors.Is(err, offline.ErrStoreTimeout):
+	case errors.Is(err, objectstore.ErrTimeout):
 		return exit.Hinted(storeTimedOut{err}, "Check the store, or increase --store-timeout. Earlier backups are unchanged.")
 	case errors.Is(err, datadir.ErrNotEmpty), errors.Is(err, datadir.ErrInUse):
 		return exit.Hinted(err, "Nothing was changed. Choose a new or empty directory with --data.")
 	case errors.Is(err, syscall.ENOSPC):
 		return exit.Hinted(err, "Free disk space, then run the command again. Earlier backups are unchanged.")
-	case errors.Is(err, offline.ErrBadResponse):
+	case errors.Is(err, backup.ErrBadResponse):
 		return badResponse{err}
 	}
 	return err

@@ -18,7 +18,8 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/offline"
+	"github.com/wasmill/wasmill/core/offline/backup"
+	"github.com/wasmill/wasmill/core/storage/objectstore"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
@@ -41,14 +42,14 @@ repeat an interrupted command to continue. With authentication, this requires th
 // restoreFlags are the flags of restore.
 type restoreFlags struct {
 	storeFlags
-	offline.RestoreOptions
+	backup.RestoreOptions
 	id    string
 	peers []string
 
 	tierStore, tierEndpoint string
 	tierEncryption          encryptionFlags
 
-	topic  offline.TopicOptions
+	topic  backup.TopicOptions
 	config []string
 }
 
@@ -72,8 +73,8 @@ func (a commands) restoreCommand() *cobra.Command {
 			if err := cmp.Or(refuseFlags(cmd, "needs --topic", topicFlags), f.complete(), f.openTierStore(given[0])); err != nil {
 				return exit.Usagef(cmd, "%w", err)
 			}
-			var restored *offline.Restored
-			err := f.with(cmd, given[0], func(r *offline.Repository) error {
+			var restored *backup.Restored
+			err := f.with(cmd, given[0], func(r *backup.Repository) error {
 				m, err := r.Find(cmd.Context(), f.id)
 				if err == nil {
 					restored, err = r.Restore(cmd.Context(), m, f.RestoreOptions)
@@ -149,7 +150,7 @@ func (f *restoreFlags) openTierStore(location string) (err error) {
 		}
 		return nil
 	}
-	f.TierStore, err = offline.OpenStore(f.tierStore, f.tierEndpoint, f.Getenv, f.storeTimeout)
+	f.TierStore, err = objectstore.Open(f.tierStore, f.tierEndpoint, f.Getenv, f.storeTimeout)
 	if err == nil {
 		err = f.TierStore.Encrypt(f.tierEncryption.kind, f.tierEncryption.kmsKeyID)
 	}
@@ -158,9 +159,9 @@ func (f *restoreFlags) openTierStore(location string) (err error) {
 	switch {
 	case err != nil:
 		return fmt.Errorf("--tier-store: %w", err)
-	case offline.Within(f.tierStore, f.DataDir):
+	case objectstore.Within(f.tierStore, f.DataDir):
 		return errors.New("--tier-store is inside the data directory; choose a directory that survives the loss of this broker")
-	case sameService && offline.Within(f.tierStore, location):
+	case sameService && objectstore.Within(f.tierStore, location):
 		return errors.New("--tier-store is inside the backup location; choose another directory or prefix")
 	}
 	return nil
@@ -177,7 +178,7 @@ func parsePeer(text string) (b metadata.Broker, err error) {
 	return b, nil
 }
 
-func (f *restoreFlags) print(r *offline.Restored) error {
+func (f *restoreFlags) print(r *backup.Restored) error {
 	if len(r.Lowered) > 0 {
 		f.Warn("the replication factor of %s was lowered to %d", display.Plural(int64(len(r.Lowered)), "topic"), r.Replication)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/cmdline"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
-	"github.com/wasmill/wasmill/core/offline"
+	"github.com/wasmill/wasmill/core/offline/backup"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -57,8 +57,8 @@ func (f *restoreFlags) restoreTopic(cmd *cobra.Command, location string) error {
 	}
 	defer target.Close()
 	f.topic.Target = target
-	var restored *offline.RestoredTopic
-	err = f.with(cmd, location, func(r *offline.Repository) error {
+	var restored *backup.RestoredTopic
+	err = f.with(cmd, location, func(r *backup.Repository) error {
 		m, err := r.Find(cmd.Context(), f.id)
 		if err == nil {
 			restored, err = r.RestoreTopic(cmd.Context(), m, f.topic)

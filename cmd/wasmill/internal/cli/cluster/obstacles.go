@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/health"
+	"github.com/wasmill/wasmill/core/api/health"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 

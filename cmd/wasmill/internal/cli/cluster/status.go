@@ -13,7 +13,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/cmdline"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/health"
+	"github.com/wasmill/wasmill/core/api/health"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/transforms"
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/api/health"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/health"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/wasmill/wasmill/core/recordjson"
+	"github.com/wasmill/wasmill/core/record/recordjson"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 

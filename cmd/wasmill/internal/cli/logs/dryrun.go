@@ -13,8 +13,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/wasmill/wasmill/core/datadir"
-	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/storage/datadir"
+	"github.com/wasmill/wasmill/core/storage/partition"
 	"github.com/wasmill/wasmill/raftstore/group"
 	"github.com/wasmill/wasmill/raftstore/snapshot"
 	"github.com/wasmill/wasmill/raftstore/stable"

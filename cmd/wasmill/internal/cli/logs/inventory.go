@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/offline"
+	"github.com/wasmill/wasmill/core/offline/recovery"
+	"github.com/wasmill/wasmill/core/storage/datadir"
 	"github.com/wasmill/wasmill/raftstore/group"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
@@ -37,8 +37,8 @@ func (d *dryRun) checkInventory(data datadir.Layout) ([]verified, error) {
 	if err != nil {
 		return nil, fmt.Errorf("copy the metadata of %s: %w", data.Root(), err)
 	}
-	image, err := offline.ReadMetadata(vfs.OS(), copied)
-	if errors.Is(err, offline.ErrNoMetadata) && len(d.groups) == 0 { // the broker has not received anything yet
+	image, err := recovery.ReadMetadata(vfs.OS(), copied)
+	if errors.Is(err, recovery.ErrNoMetadata) && len(d.groups) == 0 { // the broker has not received anything yet
 		return nil, nil
 	}
 	if err != nil {

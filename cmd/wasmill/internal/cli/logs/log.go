@@ -16,7 +16,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/cmdline"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
-	"github.com/wasmill/wasmill/core/datadir"
+	"github.com/wasmill/wasmill/core/storage/datadir"
 	"github.com/wasmill/wasmill/raftstore/log"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/core/recordjson"
+	"github.com/wasmill/wasmill/core/record/recordjson"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 

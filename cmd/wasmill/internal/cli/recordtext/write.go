@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"unicode/utf8"
 
-	"github.com/wasmill/wasmill/core/recordjson"
+	"github.com/wasmill/wasmill/core/record/recordjson"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 

@@ -79,9 +79,17 @@ func (r *Registry) compile(ctx context.Context, id int) (*schema.Schema, error) 
 	if err := r.Do(ctx, http.MethodGet, "/schemas/ids/"+strconv.Itoa(id), nil, &d); err != nil {
 		return nil, err
 	}
-	return schema.Compile(d, func(to schema.Reference) (d schema.Definition, err error) {
+	source, err := schema.Resolve(d, func(to schema.Reference) (d schema.Definition, err error) {
 		path := fmt.Sprintf("%s/versions/%d?deleted=true", SubjectPath(to.Subject), to.Version)
 		err = r.Do(ctx, http.MethodGet, path, nil, &d)
 		return d, err
 	})
+	if err != nil {
+		return nil, err
+	}
+	compiled, err := schema.CompileStored(source)
+	if err != nil {
+		return nil, err
+	}
+	return compiled, compiled.Unusable()
 }

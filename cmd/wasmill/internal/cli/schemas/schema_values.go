@@ -131,7 +131,7 @@ func (e *schemaEncoder) encode(text []byte) ([]byte, error) {
 	if e == nil || text == nil {
 		return text, nil
 	}
-	value, err := e.AppendValue(nil, e.id, text)
+	value, err := e.Create(new(schema.Scratch), nil, e.id, text)
 	if err != nil {
 		return nil, fmt.Errorf("it does not match schema %d: %w", e.id, err)
 	}

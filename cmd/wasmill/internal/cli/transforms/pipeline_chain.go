@@ -14,7 +14,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/recordtext"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/core/recordjson"
+	"github.com/wasmill/wasmill/core/record/recordjson"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/completion"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
-	"github.com/wasmill/wasmill/core/health"
+	"github.com/wasmill/wasmill/core/api/health"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/resource"
-	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/metadata/flow"
 )
 
 // maxSwitchBytes is the size from which new resources get switches of their own. The cluster accepts 1 MiB, including

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/resource"
-	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/metadata/flow"
 )
 
 func kindRank(kind string) int {

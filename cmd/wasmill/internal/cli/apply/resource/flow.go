@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/metadata/flow"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 

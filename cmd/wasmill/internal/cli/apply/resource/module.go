@@ -12,7 +12,7 @@ import (
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/manifest"
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/stream/transform"
 	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/wasm/javascript"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/stream/transform"
 )
 
 // plan resolves the references of declared stages, and compares them with the live ones if p.Live exists. output is the

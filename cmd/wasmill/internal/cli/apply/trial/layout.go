@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/resource"
-	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/metadata/flow"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/manifest"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/expected"
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/metadata/flow"
 )
 
 // cause is a step of a test.

@@ -10,7 +10,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/manifest"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/plan"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/resource"
-	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/metadata/flow"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 

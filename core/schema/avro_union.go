@@ -1,0 +1,180 @@
+package schema
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"github.com/wasmill/wasmill/core/schema/jsondoc"
+)
+
+var errUnclearBranch = errors.New("it fits several branches of a union, and the branch that it had cannot be determined; " +
+	"leave an identifying field unchanged, or change the list and its elements in separate stages")
+
+// hasTwins reports whether two branches of a union can have the same JSON.
+func (t *avroType) hasTwins() bool {
+	var objects, texts, numbers int
+	for _, b := range t.branches {
+		switch {
+		case b.kind == avroRecord, b.kind == avroMap:
+			objects++
+		case b.kind == avroFloat, b.kind == avroDouble: // NaN is a string
+			numbers, texts = numbers+1, texts+1
+		case b.kind == avroInt, b.kind == avroLong, b.precision > 0:
+			numbers++
+		case b.kind >= avroString && b.kind <= avroEnum:
+			texts++
+		}
+	}
+	return max(objects, texts, numbers) > 1
+}
+
+// markAmbiguous finds the unions with twins, and the types that contain them.
+func markAmbiguous(all []*avroType) {
+	parents := map[*avroType][]*avroType{}
+	var marked []*avroType
+	for _, t := range all {
+		for _, child := range append([]*avroType{t.items}, t.branches...) {
+			parents[child] = append(parents[child], t)
+		}
+		for _, f := range t.fields {
+			parents[f.typ] = append(parents[f.typ], t)
+		}
+		if t.twins = t.hasTwins(); t.twins {
+			marked = append(marked, t)
+		}
+	}
+	for i := 0; i < len(marked); i++ {
+		if t := marked[i]; !t.ambiguous {
+			t.ambiguous, marked = true, append(marked, parents[t]...)
+		}
+	}
+}
+
+// union keeps the original branch if the value still fits it. A record changes its branch only by gaining a field.
+func (w *avroWriter) union(t *avroType, v, old jsondoc.Value) error {
+	if !old.Exists() {
+		return w.newBranch(t, v, -1, typeError("value of any branch of the union"))
+	}
+	start := len(w.out)
+	kept, _ := binary.Varint(w.bytesOf(old))
+	w.out = binary.AppendVarint(w.out, kept)
+	err := w.changed(t.branches[kept], v, old)
+	if err == nil || errors.Is(err, errUnclearBranch) || t.branches[kept].hasFieldsFor(v) {
+		return err
+	}
+	w.out = w.out[:start]
+	return w.newBranch(t, v, int(kept), err)
+}
+
+// hasFieldsFor reports whether t is a record with a field for each member of an object.
+func (t *avroType) hasFieldsFor(v jsondoc.Value) bool {
+	if t.kind != avroRecord || !v.Is('{') {
+		return false
+	}
+	for member := range v.Children {
+		name, _ := member.Key()
+		if _, known := t.positions[string(name)]; !known {
+			return false
+		}
+	}
+	return true
+}
+
+// newBranch takes the first branch that a value fits, or returns misfit. An edited object must single out its branch:
+// it fits only one, or has all fields of only one.
+func (w *avroWriter) newBranch(t *avroType, v jsondoc.Value, skip int, misfit error) error {
+	start := len(w.out)
+	var fitting, complete [][]byte
+	for i, branch := range t.branches {
+		if i == skip || branch.timeType != "" && v.Is('"') && t.hasString() {
+			continue
+		}
+		w.out = binary.AppendVarint(w.out[:start], int64(i))
+		switch err := w.changed(branch, v, jsondoc.Value{}); {
+		case w.steps < 0:
+			return errAmbiguous
+		case errors.Is(err, errUnclearBranch):
+			return err
+		case err != nil:
+			continue
+		case w.mode != editing && w.mode != converting || !t.twins || !v.Is('{'):
+			return nil
+		}
+		if fitting = append(fitting, slices.Clone(w.out[start:])); branch.kind == avroRecord && len(branch.fields) == v.Len() {
+			complete = append(complete, fitting[len(fitting)-1])
+		}
+	}
+	if len(complete) > 0 {
+		fitting = complete
+	}
+	switch {
+	case len(fitting) == 0:
+		return misfit
+	case len(fitting) == 1 || w.lenient:
+		w.out = append(w.out[:start], fitting[0]...)
+		return nil
+	}
+	return errUnclearBranch
+}
+
+// hasString reports whether a union can hold the text of a time as it is.
+func (t *avroType) hasString() bool {
+	return slices.ContainsFunc(t.branches, func(b *avroType) bool { return b.kind == avroString })
+}
+
+// traced writes the children of an array or a map whose values contain unions with twins.
+func (w *avroWriter) traced(t *avroType, v, old jsondoc.Value) error {
+	origins := v.Origins(old, w.branchesOf, &w.steps)
+	if w.steps < 0 {
+		return errAmbiguous
+	}
+	i := 0
+	for child := range v.Children {
+		if err := w.key(t, child); err != nil {
+			return err
+		}
+		if err := w.fromAny(t.items, child, origins[i]); err != nil {
+			return err
+		}
+		i++
+	}
+	return nil
+}
+
+// branchesOf hashes the choices between twins in a part of the original.
+func (w *avroWriter) branchesOf(old jsondoc.Origin) (hash uint64) {
+	for i, choice := range w.choices[old.Index:w.old.Nodes[old.Index].End] {
+		if choice != 0 {
+			hash = (hash ^ uint64(i)<<32 ^ uint64(choice)) * 0x9e3779b97f4a7c15
+			hash ^= hash >> 29
+		}
+	}
+	return hash
+}
+
+// fromAny writes a value that comes from one of several origins, provided that the choice makes no difference.
+func (w *avroWriter) fromAny(t *avroType, v jsondoc.Value, origins []jsondoc.Origin) error {
+	if len(origins) == 0 {
+		return w.value(t, v, jsondoc.Value{})
+	}
+	if len(origins) >= jsondoc.MaxOrigins {
+		return errUnclearBranch
+	}
+	start := len(w.out)
+	if err := w.value(t, v, origins[0].Value); err != nil {
+		return err
+	}
+	end := len(w.out)
+	for _, other := range origins[1:] {
+		if err := w.value(t, v, other.Value); err != nil {
+			return err
+		}
+		if !bytes.Equal(w.out[start:end], w.out[end:]) {
+			return errUnclearBranch
+		}
+		w.out = w.out[:end]
+	}
+	return nil
+}

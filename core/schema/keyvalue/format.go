@@ -1,0 +1,151 @@
+package keyvalue
+
+import (
+	"bytes"
+	"unicode/utf8"
+
+	"github.com/wasmill/wasmill/core/schema/jsondoc"
+)
+
+// TextFormat is the format of keys that are their own values.
+const TextFormat = "text"
+
+// maxFormatBytes bounds what the metadata stores.
+const maxFormatBytes = 4 << 10
+
+// FormatOf returns how a key is spelled, without its content: its JSON with "" for each string and 0 for each other field, or
+// TextFormat. decoded says that the key had a schema, so that a bare number is JSON too.
+func FormatOf(key []byte, decoded bool) string {
+	var doc jsondoc.Doc
+	if !decoded && !MayBeJSON(key) || len(key) > maxBytes || !utf8.Valid(key) || doc.Parse(key) != nil || doc.Root().Is('[') {
+		return TextFormat
+	}
+	var format []byte
+	var done int32
+	names := map[string]bool{}
+	for _, field := range fieldsOf(&doc) {
+		name, _ := field.Key()
+		if names[string(name)] { // the format would omit a field of other keys
+			return TextFormat
+		}
+		names[string(name)] = true
+		at, blank := doc.Nodes[field.Index].Span, `0`
+		if field.Is('"') {
+			blank = `""`
+		}
+		format, done = append(append(format, key[done:at.From]...), blank...), at.To
+	}
+	if format = append(format, key[done:]...); done == 0 || len(format) > maxFormatBytes {
+		return TextFormat
+	}
+	return string(format)
+}
+
+// fieldsOf returns the members of a key's payload, or the payload itself if it is no object.
+func fieldsOf(doc *jsondoc.Doc) (fields []jsondoc.Value) {
+	payload := payloadOf(doc.Root())
+	if !payload.Is('{') {
+		return []jsondoc.Value{payload}
+	}
+	for member := range payload.Children {
+		fields = append(fields, member)
+	}
+	return fields
+}
+
+// Speller gives keys with equal values the same bytes, in one format where they fit it. Keys that already have that format usually
+// keep their bytes. It is not safe for concurrent use.
+type Speller struct {
+	normalizer Normalizer
+	slots      []slot // none in TextFormat
+	end        []byte // follows the last slot
+	doc        jsondoc.Doc
+	spelled    []byte
+	number     []byte
+}
+
+// slot is the place of a field in a format.
+type slot struct {
+	before []byte
+	name   []byte // nil if the key is no object
+	quoted bool
+}
+
+// NewSpeller takes a result of FormatOf.
+func NewSpeller(format string) *Speller {
+	s := new(Speller)
+	var doc jsondoc.Doc
+	if format == TextFormat || doc.Parse([]byte(format)) != nil {
+		return s
+	}
+	var done int32
+	for _, field := range fieldsOf(&doc) {
+		at := doc.Nodes[field.Index].Span
+		next := slot{before: doc.Text[done:at.From], quoted: field.Is('"')}
+		if payloadOf(doc.Root()).Is('{') {
+			next.name, _ = field.Key()
+		}
+		s.slots, done = append(s.slots, next), at.To
+	}
+	s.end = doc.Text[done:]
+	return s
+}
+
+// Spell returns a key in the format, or else a spelling that depends only on its value. The result is valid until the next call.
+// A single field with another name than that of the format stays another key, as in a table.
+func (s *Speller) Spell(key []byte) []byte {
+	k := s.normalizer.Normalize(key, nil)
+	isComposite := MayBeJSON(k.Text) && s.doc.Parse(k.Text) == nil
+	switch {
+	case len(s.slots) == 0 || !utf8.Valid(k.Text):
+		return k.Text
+	case isComposite:
+		return s.spellFields(k.Text)
+	case len(s.slots) > 1:
+		return k.Text
+	}
+	only, end := s.slots[0], s.end
+	if k.Member != nil && only.name != nil && !bytes.Equal(k.Member, only.name) {
+		only, end = slot{before: append(jsondoc.AppendString([]byte("{"), k.Member), ':')}, []byte("}")
+	}
+	s.spelled = append(s.spelled[:0], only.before...)
+	var isNumber bool
+	if s.number, isNumber = jsondoc.AppendNumber(s.number[:0], k.Text); isNumber && !only.quoted && bytes.Equal(s.number, k.Text) {
+		s.spelled = append(s.spelled, k.Text...)
+	} else {
+		s.spelled = jsondoc.AppendString(s.spelled, k.Text)
+	}
+	s.spelled = append(s.spelled, end...)
+	return s.spelled
+}
+
+// spellFields returns the object or array in s.doc, whose text is normal, in the format if it has the same fields.
+func (s *Speller) spellFields(normal []byte) []byte {
+	root := s.doc.Root()
+	if !root.Is('{') || root.Len() != len(s.slots) {
+		return normal
+	}
+	s.spelled = s.spelled[:0]
+	for _, slot := range s.slots {
+		value := memberOf(root, slot.name)
+		if !value.Exists() {
+			return normal
+		}
+		if s.spelled = append(s.spelled, slot.before...); slot.quoted && value.IsNumber() {
+			s.spelled = jsondoc.AppendString(s.spelled, value.Raw())
+		} else {
+			s.spelled = append(s.spelled, value.Raw()...)
+		}
+	}
+	s.spelled = append(s.spelled, s.end...)
+	return s.spelled
+}
+
+func memberOf(object jsondoc.Value, name []byte) jsondoc.Value {
+	for member := range object.Children {
+		if own, _ := member.Key(); name != nil && bytes.Equal(own, name) {
+			return member
+		}
+	}
+	return jsondoc.Value{}
+}

@@ -1,0 +1,70 @@
+package keyvalue
+
+import (
+	"encoding/json"
+	"os"
+	"testing"
+)
+
+// vectors returns the value of each key in the file that the plugins are tested against too.
+func vectors(t *testing.T) (values map[string]string) {
+	t.Helper()
+	data, err := os.ReadFile("../../../plugins/testdata/keys.json")
+	if err != nil || json.Unmarshal(data, &values) != nil || len(values) == 0 {
+		t.Fatal("cannot read the vectors:", err)
+	}
+	return values
+}
+
+func valueOf(key []byte) string { return string(new(Normalizer).Normalize(key, nil).Text) }
+
+func TestValues(t *testing.T) {
+	for key, want := range vectors(t) {
+		if got := valueOf([]byte(key)); got != want {
+			t.Errorf("%s has the value %s, want %s", key, got, want)
+		}
+	}
+}
+
+func TestEveryFormatKeepsValuesApartAndTogether(t *testing.T) {
+	values := vectors(t)
+	for first := range values {
+		format := FormatOf([]byte(first), false)
+		s := NewSpeller(format)
+		for key, value := range values {
+			spelled := string(s.Spell([]byte(key)))
+			if got := valueOf([]byte(spelled)); got != value {
+				t.Errorf("format %s: %s becomes %s with the value %s, want %s", format, key, spelled, got, value)
+			}
+			if new(Normalizer).Normalize([]byte(key), nil).Member != nil { // its name may keep it apart
+				continue
+			}
+			if other := string(s.Spell([]byte(value))); other != spelled {
+				t.Errorf("format %s: %s becomes %s, but its value becomes %s", format, key, spelled, other)
+			}
+		}
+	}
+}
+
+func TestKeysTakeTheSpellingOfTheFirst(t *testing.T) {
+	const envelope = `{"schema":{"type":"struct"},"payload":`
+	for _, c := range []struct{ first, format, key, want string }{
+		{`ann`, TextFormat, `{"id":42}`, `42`},
+		{`"ann"`, `""`, `42`, `"42"`},
+		{`{"id": 7}`, `{"id": 0}`, `{"id":"42"}`, `{"id": 42}`},
+		{`{"id":7}`, `{"id":0}`, `ann`, `{"id":"ann"}`},
+		{`{"user":7}`, `{"user":0}`, `{"order": 7}`, `{"order":7}`},
+		{`{"tenant":"eu","id":7}`, `{"tenant":"","id":0}`, `{"id":"42","tenant":1}`, `{"tenant":"1","id":42}`},
+		{`{"tenant":"eu","id":7}`, `{"tenant":"","id":0}`, `{"b":1, "a":2}`, `{"a":2,"b":1}`},
+		{envelope + `{"id":7}}`, envelope + `{"id":0}}`, `42`, envelope + `{"id":42}}`},
+	} {
+		format := FormatOf([]byte(c.first), false)
+		s := NewSpeller(format)
+		if got := string(s.Spell([]byte(c.first))); format != c.format || got != c.first {
+			t.Errorf("%s has the format %s and becomes %s, want %s and no change", c.first, format, got, c.format)
+		}
+		if got := string(s.Spell([]byte(c.key))); got != c.want {
+			t.Errorf("after %s, %s becomes %s, want %s", c.first, c.key, got, c.want)
+		}
+	}
+}

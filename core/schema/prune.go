@@ -1,0 +1,116 @@
+package schema
+
+import (
+	"slices"
+
+	"github.com/wasmill/wasmill/core/schema/jsondoc"
+)
+
+// Prune returns JSON text without the members for which the schema has no field. from is as in Convert. The result is
+// valid until the next call with w.
+func (s *Schema) Prune(w *Scratch, text []byte, from Original) (_ []byte, err error) {
+	var message object
+	if from.Schema != nil {
+		if message, err = from.Schema.messageOf(w.Meter, from.Value); err != nil {
+			return nil, err
+		}
+	}
+	if err := index(w.Meter, &w.made, text); err != nil {
+		return nil, err
+	}
+	if err := w.Meter.Charge(len(text)); err != nil {
+		return nil, err
+	}
+	w.pruned = appendPruned(slices.Grow(w.pruned[:0], len(text)), w.made.Root(), s.root(s.counterpart(message)).objects())
+	return w.pruned, nil
+}
+
+// appendPruned keeps the members that any of the objects has. It leaves a value of another type to the encoder.
+func appendPruned(dst []byte, v jsondoc.Value, objects []object) []byte {
+	raw := v.Raw()
+	if len(objects) == 0 || !v.Is('{') && !v.Is('[') {
+		return append(dst, raw...)
+	}
+	dst = append(dst, raw[0])
+	start := len(dst)
+	for child := range v.Children {
+		inner, declared := objects, true
+		if v.Is('{') {
+			inner, declared = fieldIn(objects, child)
+		}
+		if !declared {
+			continue
+		}
+		if len(dst) > start {
+			dst = append(dst, ',')
+		}
+		if v.Is('{') {
+			dst = append(append(dst, child.RawKey()...), ':')
+		}
+		dst = appendPruned(dst, child, inner)
+	}
+	return append(dst, raw[len(raw)-1])
+}
+
+// fieldIn reports whether one of the objects has a field for a member. If the member is an object or an array, it also
+// returns what those fields can be.
+func fieldIn(objects []object, v jsondoc.Value) (inner []object, declared bool) {
+	name, _ := v.Key()
+	add := func(of func() []object) {
+		if declared = true; !v.Is('{') && !v.Is('[') {
+			return
+		}
+		for _, o := range of() {
+			if !slices.Contains(inner, o) {
+				inner = append(inner, o)
+			}
+		}
+	}
+	for _, o := range objects {
+		if t, ok := o.(*avroType); ok && t.kind == avroRecord {
+			if at, known := t.fieldNamed(name, true); known {
+				add(t.fields[at].typ.objects)
+			}
+		} else if p, ok := o.(protoObject); ok && !p.message.IsMapEntry() {
+			if fd := p.extensions.fieldByName(p.message, string(name)); fd != nil {
+				add(p.member("", fd).objects)
+			}
+		} else {
+			for _, m := range o.members() {
+				if m.anyKey || m.name == string(name) {
+					add(m.objects)
+				}
+			}
+		}
+	}
+	return inner, declared
+}
+
+// StoredPaths returns the paths of the schema's fields, the outer ones first. A stage that prunes needs them, because it
+// would take a renamed field for an extra one.
+func (s *Schema) StoredPaths() (paths []Path) {
+	type step struct {
+		keys  []string
+		trail []object
+	}
+	var queue []step
+	for _, root := range s.format.roots() {
+		queue = append(queue, step{trail: []object{root}})
+	}
+	for ; len(queue) > 0 && len(paths) < maxTypeNodes; queue = queue[1:] {
+		outer := queue[0]
+		for _, m := range outer.trail[len(outer.trail)-1].members() {
+			if m.anyKey {
+				continue
+			}
+			keys := append(slices.Clip(outer.keys), m.name)
+			paths = append(paths, Path{Text: pathText(keys), Readings: [][]string{keys}, Use: Stored})
+			for _, o := range m.objects() {
+				if !slices.Contains(outer.trail, o) {
+					queue = append(queue, step{keys, append(slices.Clip(outer.trail), o)})
+				}
+			}
+		}
+	}
+	return paths
+}

@@ -1,0 +1,75 @@
+package builtin
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/wasmill/wasmill/core/schema"
+)
+
+// aggregateTooManyTies is the code with which aggregate rejects a record whose tie does not fit in the list of top records.
+const aggregateTooManyTies = 5
+
+func aggregate(t *Traits, s settings) {
+	t.Role, t.RanksGroups = Aggregates|MayRoute, s["top_groups"] != nil
+	t.Windows = s["size"] != nil || s["gap"] != nil || s["sliding"] != nil
+	t.FinalResults = t.Windows && s["emit"] != "updates"
+	t.emitsState(s)
+	if !s.byKey() {
+		t.GroupBy = s.text("by") // empty for a reference to a secret
+	}
+	plain := []string{"by", "fields", "size", "advance", "grace", "emit", "late", "late_topic", "on_invalid"}
+	if t.SmallResults = s.hasOnly(plain...); !t.SmallResults { // an update can be refused because of the other records in it
+		t.PauseCode = aggregateTooManyTies
+	}
+	t.Undescribed = !s.hasOnly(append(plain, "distinct", "first", "last", "top_records", "top_groups", "rank_by", "ties",
+		"threshold", "threshold_of", "gap", "max_length", "sliding", "subtotals")...)
+	aggregateFields(t, s)
+	moves := slices.Clone(t.Value.Moves)
+	for _, member := range []string{"start", "end", "count", "rank", "partial", "cut", "fields", "distinct", "subtotals"} {
+		moves = append(moves, schema.Move{To: []string{member}, Replaces: true})
+	}
+	t.Output = func(in, _ *schema.FieldTree) *schema.FieldTree { return in.Moved(schema.Mapping{Moves: moves}) }
+}
+
+// aggregateFields notes what the results have of the records. A sum or an extreme counts as a copy; a count or a rank does not.
+func aggregateFields(t *Traits, s settings) {
+	t.KeyPaths = t.compare(s.by())
+	group := readingsOf(t.KeyPaths)
+	if s["by"] == "value" {
+		group, t.UsesWholeValue = schema.Stay.From, true
+	}
+	// The bounds of a window can be timestamps.
+	t.Copies = []Copy{{From: group, ToOutside: true}, {FromOutside: true, To: []string{"start"}}, {FromOutside: true, To: []string{"end"}}}
+	for _, path := range t.compare(s.paths("fields")) {
+		t.Copies = append(t.Copies, Copy{From: path.Readings, To: []string{"fields", path.Text}})
+	}
+	if t.Value.Moves = nil; s["top_records"] != nil {
+		t.Value.Moves, t.UsesWholeValue = []schema.Move{{To: []string{"top"}, From: schema.Stay.From}}, true
+	}
+	for _, setting := range []string{"distinct", "first", "last"} {
+		for _, path := range s.paths(setting) {
+			if path.Text == "value" {
+				path.Readings, t.UsesWholeValue = schema.Stay.From, true
+			} else {
+				t.compare([]schema.Path{path})
+			}
+			if setting != "distinct" {
+				t.Value.Moves = append(t.Value.Moves, schema.Move{To: []string{setting, path.Text}, From: path.Readings})
+			}
+		}
+	}
+	for _, text := range texts(s["rank_by"], false) {
+		path, ascends := strings.CutSuffix(text, " asc")
+		if !ascends {
+			path = strings.TrimSuffix(text, " desc")
+		}
+		if strings.HasPrefix(text, "value") || strings.HasPrefix(text, "$") { // otherwise the timestamp or a total
+			t.compare(rootedPaths(path))
+		}
+	}
+	subtotals := s.object("subtotals") // their counts show which values the records have
+	shown := t.compare(slices.Concat(subtotals.paths("by"), subtotals.paths("fields")))
+	t.Copies = append(t.Copies, Copy{From: readingsOf(shown), To: []string{"subtotals"}})
+	t.compare(subtotals.paths("distinct"))
+}

@@ -1,0 +1,88 @@
+package derive
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/stream/account"
+	"github.com/wasmill/wasmill/wasm/pipeline"
+)
+
+// Pause is the source record at which on_error=pause has stopped a derivation.
+type Pause struct {
+	Topic     string // only if the derivation has several inputs
+	Partition int32
+	Offset    int64
+	// InStage is false if the repartitioning has refused the record. No stage could then resume a dead letter.
+	InStage bool
+}
+
+// pausePrefix matches how pauseFor begins a reason. That is a stored format, the same since format version 10: the metadata
+// has nothing else on a pause, so that a bad record never raises the version. No text of a module precedes its end.
+var pausePrefix = regexp.MustCompile(
+	`^paused: partition (\d+)(?: of ([\w.-]+))?: stage \d+ \((\S+) (?:failed on|rejected) the record at offset (\d+): `)
+
+// PauseOf returns false unless a derivation has paused itself at a record.
+func PauseOf(d *metadata.Derivation) (Pause, bool) {
+	match := pausePrefix.FindStringSubmatch(d.Halted)
+	if match == nil {
+		return Pause{}, false
+	}
+	partition, err := strconv.ParseInt(match[1], 10, 32)
+	if err != nil {
+		return Pause{}, false
+	}
+	offset, err := strconv.ParseInt(match[4], 10, 64)
+	inStage := !strings.HasPrefix(match[3], "repartitioning)")
+	return Pause{Topic: match[2], Partition: int32(partition), Offset: offset, InStage: inStage}, err == nil
+}
+
+// waive implements pipeline.Input.Waive with the derivation's metadata.Skip values. They name records of the declared source, so
+// one skip covers the head, the tail, and all parts of a split record.
+func (s *segment) waive(source int) (deadLetterTopic string, waived bool) {
+	p, skips := s.task.input.recordOrigin(s, source), s.task.Meta.Skips
+	if p.shuffleTick {
+		return "", false
+	}
+	at := slices.IndexFunc(skips, func(k metadata.Skip) bool {
+		return k.Names(p.Topic, p.Partition, p.Offset) && s.pipeline.Version() <= k.Version
+	})
+	if at < 0 {
+		return "", false
+	}
+	return skips[at].DeadLetterTopic, true
+}
+
+// waiveRefused discards the skipped records that the repartitioning has refused after the stages.
+func (s *segment) waiveRefused(result *pipeline.Result) {
+	for i := range result.Faults {
+		if f := &result.Faults[i]; f.Paused && !f.Timer {
+			if topic, waived := s.waive(f.Source); waived && topic == "" {
+				result.Waive(f)
+			}
+		}
+	}
+}
+
+// loss describes discarded records that no user has skipped.
+type loss struct {
+	any  bool
+	last *account.Position // in the derivation's source; nil for a timer's output, and for missed records
+}
+
+// noteLoss finds the losses among the records [first, end) of a run.
+func (s *segment) noteLoss(result *pipeline.Result, first, end int) {
+	for _, f := range slices.Backward(result.Faults) {
+		if !f.Discarded || f.Waived || f.Source < first || f.Source >= end {
+			continue
+		}
+		s.loss = loss{any: true}
+		if !f.Timer {
+			s.loss.last = new(s.task.input.recordOrigin(s, f.Source).Position)
+		}
+		return
+	}
+}

@@ -1,0 +1,52 @@
+package transform
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/stream/builtin"
+	"github.com/wasmill/wasmill/wasm/abi"
+)
+
+// FillTimeDefaults completes the windows and joins among the stages of a derivation, in place. Those without a "grace" get a
+// metadata.Stage.DefaultGrace. Those that do not say what becomes of a late record get the dead-letter topic own.
+func (l *Loader) FillTimeDefaults(ctx context.Context, source string, stages []metadata.Stage, own string) error {
+	image := l.Image()
+	resolved, err := image.ResolveStages(abi.PlaceDerivation, source, stages)
+	if err != nil {
+		return err
+	}
+	all, err := l.describeAll(ctx, image, resolved)
+	for i := range all {
+		all[i].fillTimeDefaults(&stages[i], own)
+	}
+	return err
+}
+
+func (s step) fillTimeDefaults(stage *metadata.Stage, own string) {
+	stage.DefaultGrace = cmp.Or(s.stored.SuggestedGrace, stage.DefaultGrace)
+	switch {
+	case stage.OnError == abi.OnErrorDeadLetter:
+	case s.LateUnset && stage.OnError != abi.OnErrorDrop:
+		stage.DeadLetterTopic = cmp.Or(stage.DeadLetterTopic, own)
+	case stage.DeadLetterTopic == own: // the client has copied it from an earlier version
+		stage.DeadLetterTopic = ""
+	}
+}
+
+// grace returns the grace period of a window or join in ms.
+func (s step) grace() int64 { return builtin.Milliseconds(cmp.Or(s.Grace, s.DefaultGrace)) }
+
+// withDefaultGrace returns the configuration that the module of a stage gets.
+func (s step) withDefaultGrace(config json.RawMessage) json.RawMessage {
+	members, isObject := bytes.CutPrefix(config, []byte("{"))
+	if s.DefaultGrace == "" || !isObject || bytes.HasPrefix(members, []byte("}")) {
+		return config
+	}
+	// Encoding the settings again would escape characters that the plugin compares as text.
+	return append(fmt.Appendf(nil, `{"grace":%q,`, s.DefaultGrace), members...)
+}
