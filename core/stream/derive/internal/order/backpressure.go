@@ -35,10 +35,13 @@ type tailSnapshot struct {
 // backpressureLimit waits until the shuffle topic has room. It also ends the wait once the tail has read as many records as
 // were pending at first: other tasks with smaller records could keep the topic full for good.
 func backpressureLimit(s snapshot) limit {
-	if next, end, known := sumProgress(s); known && (end-next <= s.tail.room || next >= s.tail.goal) {
-		return noLimit
+	switch next, end, known := sumProgress(s); {
+	case !known:
+		return s.wait("waiting for a partition of the repartitioning topic, whose leader does not answer")
+	case end-next > s.tail.room && next < s.tail.goal:
+		return s.wait("")
 	}
-	return s.wait("")
+	return noLimit
 }
 
 // sumProgress sums the positions and the ends in the reports. known is false while a partition does not report.

@@ -129,6 +129,7 @@ func TestFillersLimit(t *testing.T) {
 }
 
 func TestBackpressureLimit(t *testing.T) {
+	const silent = "waiting for a partition of the repartitioning topic, whose leader does not answer"
 	with := func(goal int64, of reports) snapshot {
 		return snapshot{next: 5, partitions: 2, reports: of, tail: tailSnapshot{room: 10, goal: goal}, waited: longWait}
 	}
@@ -136,7 +137,7 @@ func TestBackpressureLimit(t *testing.T) {
 		"room":                       {with(100, reports{0: at(45, 50), 1: at(45, 50)}), noLimit},
 		"full":                       {with(100, reports{0: at(45, 50), 1: at(44, 50)}), limit{5, ""}},
 		"full, but past the goal":    {with(89, reports{0: at(45, 50), 1: at(44, 50)}), noLimit},
-		"a partition is silent":      {with(100, reports{0: at(50, 50)}), limit{5, ""}},
+		"a partition is silent":      {with(100, reports{0: at(50, 50)}), limit{5, silent}},
 		"deleted tail, or no leader": {snapshot{next: 5, tail: tailSnapshot{goal: 100}}, noLimit},
 	}.run(t, backpressureLimit)
 }
