@@ -3,6 +3,7 @@ package registry
 import (
 	"fmt"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -31,7 +32,7 @@ var golden = []string{
 	`level/="FULL"`,
 	`mode/a/b="READONLY"`,
 	`schema/1={"schema":"\"int\"","fingerprint":"c4d8efe6fd8dac80e9ef0e206cd0da198822c49d1f9b30d1a059e37f4ad81bb6"}`,
-	`version/1/a/b={"id":1,"deleted":true}`,
+	`version/1/a/b={"id":1,"deleted":true,"registered_ms":TIME,"deleted_ms":TIME}`,
 }
 
 func TestStoredFormatAndFailover(t *testing.T) {
@@ -47,8 +48,9 @@ func TestStoredFormatAndFailover(t *testing.T) {
 	next := New(log.Elect())
 	serve(t, next, &Request{Op: GetID, ID: 1})
 	var stored []string
+	millis := regexp.MustCompile(`\b\d{13}\b`)
 	for _, r := range next.state.Load().records() {
-		stored = append(stored, fmt.Sprintf("%s=%s", r.Key, r.Value))
+		stored = append(stored, millis.ReplaceAllString(fmt.Sprintf("%s=%s", r.Key, r.Value), "TIME"))
 	}
 	if slices.Sort(stored); !slices.Equal(stored, golden) {
 		t.Errorf("stored:\n%s", strings.Join(stored, "\n"))

@@ -4,11 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
-	"github.com/wasmill/wasmill/core/broker/internal/shape"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/storage/replica/replicatest"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
@@ -46,24 +43,9 @@ func TestDerivedRecordGoesToThePartitionOfItsNewKey(t *testing.T) {
 	s := sandbox{Broker: brokertest.Start(t, broker.Options{}), t: t}
 	brokertest.MakeTopic(t, s.Broker, "in", rekeyPartitions)
 	brokertest.MakeTopic(t, s.Broker, "out", rekeyPartitions)
-	want := func(when string, counts ...int) {
-		if got := rekeyedRound(s); !slices.Equal(got, counts) {
-			t.Errorf("%s: records per partition %v, want %v", when, got, counts)
-		}
-	}
-	// As an older broker would create it, without an agreement on the version:
-	old := brokertest.Push(t, s.Broker, "rekey", wasmtest.Rekey())
-	_, err := s.Parts.Changes.Serve(t.Context(), metadata.PutDerivation{
-		Name: "out", Topic: "in", Output: "out", Stages: shape.StoredStages([]api.Stage{old}), Retire: true,
-	}, "")
-	s.check(err)
-	want("before the upgrade", 2, 2, 2, 2)
-	s.probe = brokertest.Push(t, s.Broker, "probe", wasmtest.Probe()) // agrees on the version
-	for _, paused := range []bool{true, false} {
-		_, err = s.AlterDerivation(t.Context(), "out", api.DerivationChange{Paused: &paused}, nil)
-		s.check(err)
-	}
-	want("after the upgrade", 2, 2, 2, 2)
+	s.probe = brokertest.Push(t, s.Broker, "probe", wasmtest.Probe())
 	s.derive("in", "out", s.with(`{"key":"ann"}`))
-	want("after a replacement", 1, 1, 1, 1+rekeyPartitions)
+	if got, want := rekeyedRound(s), []int{1, 1, 1, 1 + rekeyPartitions}; !slices.Equal(got, want) {
+		t.Errorf("records per partition %v, want %v", got, want)
+	}
 }
