@@ -85,7 +85,8 @@ func (o RowOrder) mayMixRows(ctx context.Context, image *metadata.Image, c metad
 	case metadata.PutDerivation:
 		added, _ = image.ResolveStages(abi.PlaceDerivation, c.Topic, c.Stages) // the proposal reports an error
 	case metadata.CreateTopic:
-		if catalog.RefuseInternal(c.Name) != nil {
+		// A new topic has no readers, so only its own rows can be mixed.
+		if catalog.RefuseInternal(c.Name) != nil || !(&metadata.Topic{Config: c.Config}).Compacted() {
 			return false
 		}
 	case metadata.AlterTopic:

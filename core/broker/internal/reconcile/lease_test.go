@@ -133,6 +133,14 @@ func TestSlowModuleDelaysNoOtherChange(t *testing.T) {
 		metadata.PutView{Name: "seen", Topic: "orders", Stages: stages},
 		metadata.PutDerivation{Name: "d", Topic: "orders", Output: "copy", Stages: stages},
 	}
+	// The broker that proposes a derivation has read its module. This one is committed as if it came from another broker.
+	prepare := b.Parts.Changes.Prepare
+	b.Parts.Changes.Prepare = func(ctx context.Context, c metadata.Command) (metadata.Command, error) {
+		if _, derives := c.(metadata.PutDerivation); derives {
+			return c, nil
+		}
+		return prepare(ctx, c)
+	}
 	confirmed := make(chan error, len(commands))
 	for _, c := range commands {
 		go func() {
