@@ -9,7 +9,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/guard/auth"
-	"github.com/wasmill/wasmill/core/stream/transform"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/plugins"
 )
 
@@ -36,7 +36,7 @@ func (b builtins) outdated(s api.Stage) bool {
 	for _, m := range b.guard.Image().ModuleVersions(s.Module) {
 		hashes = append(hashes, m.SHA256)
 	}
-	return transform.OutdatedBuiltin(s.Module, hashes) && b.guard.Image().Upgraded()
+	return builtin.Outdated(s.Module, hashes) && b.guard.Image().Upgraded()
 }
 
 // due reports whether a stage needs a plugin to be stored.

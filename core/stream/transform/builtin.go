@@ -18,17 +18,6 @@ func BuiltinOf(wasm []byte) string {
 	return builtin.Name(fmt.Sprintf("%x", sha256.Sum256(wasm)))
 }
 
-// OutdatedBuiltin is builtin.Outdated.
-func OutdatedBuiltin(name string, versions []string) bool { return builtin.Outdated(name, versions) }
-
-// LooksUp is builtin.LooksUp.
-const LooksUp = builtin.LooksUp
-
-// DescribeBuiltin is builtin.Describe.
-func DescribeBuiltin(plugin string, config []byte) *builtin.Traits {
-	return builtin.Describe(plugin, config)
-}
-
 // Describe returns the traits of a resolved stage. A module that does not exist or cannot be read has the role builtin.Unknown.
 func (l *Loader) Describe(ctx context.Context, image *metadata.Image, s metadata.Stage) (_ *builtin.Traits, err error) {
 	var plugin string

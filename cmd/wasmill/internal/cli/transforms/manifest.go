@@ -5,7 +5,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/wasmill/wasmill/core/stream/transform"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 )
 
 // ScalarJSON converts a YAML scalar to JSON by the rules of --file.
@@ -18,4 +18,4 @@ func ScalarJSON(n *yaml.Node) (json.RawMessage, error) {
 }
 
 // SecretKey returns the configuration key in which a built-in plugin takes a secret, or "".
-func SecretKey(plugin string) string { return transform.DescribeBuiltin(plugin, nil).SecretSetting }
+func SecretKey(plugin string) string { return builtin.Describe(plugin, nil).SecretSetting }

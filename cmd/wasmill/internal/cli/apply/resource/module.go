@@ -12,6 +12,7 @@ import (
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/manifest"
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/core/stream/transform"
 	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
@@ -65,7 +66,7 @@ func (m *Module) outdated() bool {
 	for _, v := range m.stored {
 		hashes = append(hashes, v.sha256)
 	}
-	return m.plugin == m.Name && transform.OutdatedBuiltin(m.Name, hashes)
+	return m.plugin == m.Name && builtin.Outdated(m.Name, hashes)
 }
 
 // SameModule reports whether two loaded entries declare the same module. Several manifests may do so.

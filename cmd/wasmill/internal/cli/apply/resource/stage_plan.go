@@ -9,7 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/stream/transform"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 )
 
 // plan resolves the references of declared stages, and compares them with the live ones if p.Live exists. output is the
@@ -80,7 +80,7 @@ func (s *Stage) linkTables(ctx context.Context, p *Planning, index int) error {
 		reads := func(live Stage) bool {
 			return live.code.sha256 == s.code.sha256 && slices.Equal(live.Tables, configured)
 		}
-		looksUp := transform.DescribeBuiltin(s.code.plugin, s.Config).Is(transform.LooksUp)
+		looksUp := builtin.Describe(s.code.plugin, s.Config).Is(builtin.LooksUp)
 		if live, exists := p.Live.(staged); looksUp || exists && slices.ContainsFunc(live.stages(), reads) {
 			s.Tables = configured
 		}
