@@ -40,8 +40,9 @@ def consume(servers: str, group: str, _protocol: str, *topics: str) -> None:
     running.start()
     while running.is_alive():
         try:
-            polled = consumer.poll(200)
-        except KafkaConnectionError as error:  # see "Client defects" in docs/kafka.md
+            # The long first poll and the handler avoid two of the "Client defects" in docs/kafka.md.
+            polled = consumer.poll(200 if consumer.assignment() else 180_000)
+        except KafkaConnectionError as error:
             logging.warning("poll: %s", error)
             continue
         for records in polled.values():
