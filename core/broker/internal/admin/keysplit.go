@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"slices"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -36,13 +37,26 @@ func (svc *Topics) refuseSplitKeys(ctx context.Context, image *metadata.Image, c
 				"number of partitions and fill it with a derivation", t.Name)
 		}
 	}
+	return svc.refuseSplitFollowers(ctx, image, c)
+}
+
+// refuseSplitFollowers refuses a growth that moves the keys of a derived, compacted topic, unless all topics on the way are
+// empty. A record from before the growth is placed by the old rule whenever it is derived, so a backlog counts as a row.
+func (svc *Topics) refuseSplitFollowers(ctx context.Context, image *metadata.Image, c metadata.AlterTopic) error {
+	topics := []*metadata.Topic{image.Topic(c.Name)}
 	for _, name := range c.Followers {
-		if follower := image.Topic(name); follower != nil && follower.Compacted() {
-			if holds, err := svc.holdsRecords(ctx, follower, nil); err != nil || holds {
-				return orRefusal(err, "cannot add partitions to topic %s: keys would move away from "+
-					"their rows in a compacted topic that is derived from it; pause the derivation, purge that topic, add the "+
-					"partitions, and replay the derivation", t.Name)
-			}
+		if follower := image.Topic(name); follower != nil {
+			topics = append(topics, follower)
+		}
+	}
+	if !slices.ContainsFunc(topics[1:], (*metadata.Topic).Compacted) {
+		return nil
+	}
+	for _, t := range topics {
+		if holds, err := svc.holdsRecords(ctx, t, nil); err != nil || holds {
+			return orRefusal(err, "cannot add partitions to topic %s: keys would move away from their rows in a compacted "+
+				"topic that is derived from it; pause the derivation, purge that topic, give it a partition count that differs "+
+				"from the old and the new one, add the partitions, and replay the derivation", c.Name)
 		}
 	}
 	return nil
