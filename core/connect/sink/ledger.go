@@ -107,6 +107,7 @@ type ledger struct {
 	delivered, filtered, deadLettered, skipped int64
 	skippedAt                                  int64 // Unix milliseconds
 	refusedInRow                               int64 // dead letters since the last delivery
+	digests                                    digests
 }
 
 // skipTo gives up the offsets before the log start offset, and returns their number.
@@ -148,17 +149,23 @@ func PositionOf(origin string, p api.SinkPartition) partition.Position {
 	return l.position(origin)
 }
 
-// ledgerFormat is the first byte of a saved plan; see docs/formats/sink-position.md.
-const ledgerFormat = 1
+// The first byte of a saved plan; see docs/formats/sink-position.md.
+const plainFormat, digestsFormat = 1, 2
 
-func (l *ledger) counters() []*int64 {
-	return []*int64{&l.delivered, &l.filtered, &l.deadLettered, &l.skipped, &l.skippedAt}
+// layout returns the first byte of the plan, and the numbers that follow it.
+func (l *ledger) layout() (format byte, counters []*int64) {
+	counters = []*int64{&l.delivered, &l.filtered, &l.deadLettered, &l.skipped, &l.skippedAt}
+	if l.digests.begun {
+		return digestsFormat, append(counters, &l.digests.from)
+	}
+	return plainFormat, counters
 }
 
 // position encodes the ledger. Its plan is never empty, because that would mark the output of a derivation.
 func (l *ledger) position(origin string) partition.Position {
-	plan := []byte{ledgerFormat}
-	for _, counter := range l.counters() {
+	format, counters := l.layout()
+	plan := []byte{format}
+	for _, counter := range counters {
 		plan = binary.AppendUvarint(plan, uint64(*counter))
 	}
 	for i, part := range l.open[:len(l.open)-1] {
@@ -189,8 +196,9 @@ func decodeLedger(p partition.Position) (l ledger, _ error) {
 		}
 		numbers, rest = append(numbers, int64(n)), rest[size:]
 	}
-	counters := l.counters()
-	if p.Plan[0] != ledgerFormat || len(numbers) < len(counters) {
+	l.digests.begun = p.Plan[0] == digestsFormat
+	format, counters := l.layout()
+	if p.Plan[0] != format || len(numbers) < len(counters) {
 		return l, errLedger
 	}
 	for i, counter := range counters {

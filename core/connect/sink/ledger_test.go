@@ -24,6 +24,15 @@ func TestPositionGolden(t *testing.T) {
 	if back, err := decodeLedger(p); err != nil || !reflect.DeepEqual(back, sample) {
 		t.Errorf("it decodes as %+v, %v", back, err)
 	}
+	digested := sample
+	digested.digests = digests{begun: true, from: 7}
+	p = digested.position(Origin(7))
+	if got := hex.EncodeToString([]byte(p.Plan)); got != "02a20202030480d095ffbc310702a502010901" {
+		t.Errorf("the plan with digests is %s", got)
+	}
+	if back, err := decodeLedger(p); err != nil || !reflect.DeepEqual(back, digested) {
+		t.Errorf("it decodes as %+v, %v", back, err)
+	}
 }
 
 func FuzzPosition(f *testing.F) {

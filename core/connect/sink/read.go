@@ -168,6 +168,7 @@ func (c *collector) visit(offset int64, r *record.Record, failure *Refusal) bool
 	}
 	e := newEntry(c.number, offset, r, prepared)
 	e.refusal, e.withheld, e.lease = refusal, failure != nil, c.lease
+	e.Digested = c.digests.covers(offset)
 	if offset < c.inherited.end {
 		e.InDoubt = c.inherited.at
 	}

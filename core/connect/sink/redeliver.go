@@ -14,6 +14,7 @@ func (r *Runner) Redeliver(ctx context.Context, record *Record) (ofRecord bool, 
 		return false, err
 	}
 	r.shareRate(len(led), total)
+	record.Digested = r.Upgraded()
 	preparation := r.beginPreparation(ctx)
 	record.Prepared, err = preparation.Prepare(&record.Record)
 	preparation.Close()

@@ -35,6 +35,8 @@ type Options struct {
 	Skips   []api.SinkSkip
 	History *History
 	Memory  *Account
+	// Upgraded is metadata.Image.Upgraded of the current image.
+	Upgraded func() bool
 	// SetError reports why the sink is retrying, or nil.
 	SetError func(error)
 	Counters *Counters

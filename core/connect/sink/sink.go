@@ -24,6 +24,8 @@ type Record struct {
 	Offset    int64
 	// Accepted is set by a Destination that has stored this record of a request that failed.
 	Accepted bool
+	// Digested says that the record's id must depend on its content. It is false if an earlier release may have sent the record.
+	Digested bool
 	// InDoubt is the last time at which a request with this record may have ended without a known outcome, or zero. A
 	// Destination sets it for its own requests.
 	InDoubt time.Time

@@ -79,6 +79,7 @@ type session struct {
 	saved     partition.Position // only save uses it
 	logStart  int64              // only followLogStart uses it
 	inherited doubt              // from earlier sessions
+	digests   digests
 	// requests outlasts the session by stopGrace, so that a pause does not repeat the requests in flight.
 	requests context.Context
 
@@ -137,11 +138,14 @@ func (t *task) open(ctx context.Context) (_ *session, err error) {
 	if err == nil {
 		l, err = decodeLedger(s.saved)
 	}
+	if err == nil {
+		err = s.beginDigests(ctx, &l)
+	}
 	if err != nil {
 		s.source.Close()
 		return nil, err
 	}
-	s.window = newWindow(t.Spec.Order, t.Spec.BatchSize, l)
+	s.window, s.digests = newWindow(t.Spec.Order, t.Spec.BatchSize, l), l.digests
 	s.inherited = s.inheritDoubt()
 	return s, nil
 }
@@ -233,7 +237,7 @@ func (s *session) watch(ctx context.Context) error {
 	ticker := time.NewTicker(saveEvery)
 	defer ticker.Stop()
 	for {
-		if err := cmp.Or(s.source.Check(ctx), s.yieldIfContended()); err != nil {
+		if err := cmp.Or(s.source.Check(ctx), s.checkDigests(), s.yieldIfContended()); err != nil {
 			return err
 		}
 		s.followLogStart()

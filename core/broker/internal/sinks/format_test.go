@@ -81,7 +81,7 @@ func TestJSONFormats(t *testing.T) {
 			member := func(i int, name string) string { return string(body.Records[i][name]) }
 			wantValues(t, []string{member(0, "value_b64"), member(0, "headers"), member(1, "value"), member(2, "key"), member(3, "value")},
 				`"AP8NCg=="`, `[{"key":"X-Evil:\r\n","value":"1&2=3"},{"key":"null","value":null},{"key":"null","value":""}]`, "null", `""`, want)
-			if id := member(3, "id"); !strings.HasPrefix(id, `"msg_`) || !strings.HasSuffix(id, `_0_3"`) {
+			if id := member(3, "id"); !strings.HasPrefix(id, `"msg_`) || !strings.Contains(id, "_0_3_") {
 				t.Errorf("the id of a record is %s", id)
 			}
 		})

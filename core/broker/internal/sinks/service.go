@@ -87,6 +87,7 @@ func (s *Service) withDelivery(ctx context.Context, in *connectors.Instance, spe
 		Name: in.Connector.Name, Spec: spec, Source: from,
 		Outputs: outputs{s.Writer, in, spec.DeadLetterTopic, replies}, StoresReplies: replies != "",
 		Memory:   s.Memory.Open(serverOf(in.Connector.Name, spec, d)),
+		Upgraded: func() bool { return s.Image().Upgraded() },
 		SetError: func(err error) { in.SetError("delivery", err) },
 		Counters: &state.counters, History: &state.history, Skips: skipsOf(in.Connector), Logger: in.Logger,
 	}

@@ -3,6 +3,7 @@ package httpsink
 import (
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -11,8 +12,11 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/connect/sink"
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/hopcount"
 	"github.com/wasmill/wasmill/core/record/recordjson"
 )
@@ -37,11 +41,43 @@ func (d *Destination) recordID(r *sink.Record) string { return string(d.appendID
 
 func (d *Destination) appendID(dst []byte, r *sink.Record) []byte {
 	if r.Letter != "" { // an endpoint may have cached its refusal under the original id
-		return fmt.Appendf(dst, "replay_%s_%s", d.stream, r.Letter)
+		dst = fmt.Appendf(dst, "replay_%s_%s", d.stream, r.Letter)
+	} else {
+		dst = append(append(dst, "msg_"...), d.stream...)
+		dst = strconv.AppendInt(append(dst, '_'), int64(r.Partition), 10)
+		dst = strconv.AppendInt(append(dst, '_'), r.Offset, 10)
 	}
-	dst = append(append(dst, "msg_"...), d.stream...)
-	dst = strconv.AppendInt(append(dst, '_'), int64(r.Partition), 10)
-	return strconv.AppendInt(append(dst, '_'), r.Offset, 10)
+	if r.Digested {
+		dst = strconv.AppendUint(append(dst, '_'), digestOf(&r.Record), 16)
+	}
+	return dst
+}
+
+// digestOf distinguishes records that have had the same offset. Behind a view it covers the output, because a digest of the
+// stored record would let the receiver guess masked values. It must never change.
+func digestOf(r *record.Record) uint64 {
+	digest := xxhash.New()
+	addNumber := func(n int64) {
+		var b [8]byte
+		binary.BigEndian.PutUint64(b[:], uint64(n))
+		_, _ = digest.Write(b[:]) // it never fails
+	}
+	add := func(part []byte) {
+		if part == nil {
+			addNumber(-1)
+			return
+		}
+		addNumber(int64(len(part)))
+		_, _ = digest.Write(part)
+	}
+	addNumber(r.Timestamp)
+	add(r.Key)
+	add(r.Value)
+	for _, h := range r.Headers {
+		add(h.Key)
+		add(h.Value)
+	}
+	return digest.Sum64()
 }
 
 func (d *Destination) encode(records []*sink.Record) (message, error) {
