@@ -14,16 +14,20 @@ import (
 	"github.com/wasmill/wasmill/core/record"
 )
 
-// totalsOf is the part of a result from its count on, for the field n with decimals of up to 18 places.
+// totalsOf is the part of a result from its count on, for the field n with numbers whose sum is exact.
 func totalsOf(numbers ...string) string {
-	text := func(r *big.Rat) string { return strings.TrimSuffix(strings.TrimRight(r.FloatString(18), "0"), ".") }
+	text := func(r *big.Rat) string { return strings.TrimSuffix(strings.TrimRight(r.FloatString(64), "0"), ".") }
 	sum, all := new(big.Rat), make([]*big.Rat, len(numbers))
 	for i, n := range numbers {
 		all[i] = rational(n)
 		sum.Add(sum, all[i])
 	}
-	scaled := new(big.Rat).Mul(sum, rational("1e18")).Num()
-	avg := new(big.Rat).SetFrac(new(big.Int).Quo(scaled, big.NewInt(int64(len(all)))), big.NewInt(1e18))
+	digits, unit := new(big.Int), big.NewInt(1e17)
+	for digits.CmpAbs(big.NewInt(1e15)) < 0 && sum.Sign() != 0 { // 18 places, or 16 digits
+		unit.Mul(unit, big.NewInt(10))
+		digits.Quo(digits.Mul(sum.Num(), unit), new(big.Int).Mul(sum.Denom(), big.NewInt(int64(len(all)))))
+	}
+	avg := new(big.Rat).SetFrac(digits, unit)
 	return fmt.Sprintf(`"count":%d,"fields":{"n":{"count":%[1]d,"sum":%s,"min":%s,"max":%s,"avg":%s}}`,
 		len(all), text(sum), text(slices.MinFunc(all, (*big.Rat).Cmp)), text(slices.MaxFunc(all, (*big.Rat).Cmp)), text(avg))
 }
@@ -62,6 +66,8 @@ func TestAggregateContinuesSumsOfAnySize(t *testing.T) {
 		slices.Repeat([]string{"1767225600000000001"}, 200), // Unix nanoseconds
 		{"1e20", "1e20", "0.5", "-1.5e20", "-1.5e20", "-1.5e20", "-0.25", "1e20", "1e20"},
 		{half, half, "1", half, "-1", half},
+		{"1e30", "5e30", "-3e30", "1e30"}, {"1e-30", "2e-30", "-1e-25"}, {"1.5", "0.0012345678901234567", "-2"},
+		{"0.000000000000000001", "0", "0"}, append(slices.Repeat([]string{"0"}, 1100), "1", "0"),
 	} {
 		p := newPartition(t, "aggregate")
 		p.configure(`{"fields":["n"]}`)

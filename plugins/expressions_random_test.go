@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/wasmill/wasmill/core/record"
 )
 
 func anyText(rng *rand.Rand, choices ...string) string { return choices[rng.IntN(len(choices))] }
@@ -38,12 +40,28 @@ func rational(text string) *big.Rat {
 	return r
 }
 
-// decimal rounds half away from zero. It returns nil for a number that is out of range.
-func decimal(r *big.Rat, places int) *big.Rat {
-	if r = rational(r.FloatString(places)); new(big.Rat).Abs(r).Cmp(rational("1e20")) >= 0 {
-		return nil
+// isNear reports whether a number differs from the exact one by at most a fraction of the greatest of some sizes.
+func isNear(got, exact *big.Rat, fraction string, sizes ...*big.Rat) bool {
+	difference := new(big.Rat).Sub(got, exact)
+	return slices.ContainsFunc(sizes, func(size *big.Rat) bool {
+		limit := new(big.Rat).Mul(size, rational(fraction))
+		return difference.Abs(difference).Cmp(limit.Abs(limit)) <= 0
+	})
+}
+
+// isFixed reports whether a number has at most 20 digits before its point and 18 after it.
+func isFixed(r *big.Rat) bool {
+	return new(big.Rat).Mul(r, rational("1e18")).IsInt() && new(big.Rat).Abs(r).Cmp(rational("1e20")) < 0
+}
+
+// isRightResult requires a result of fixed-point operands to be rounded to 18 places, if that leaves 16 digits. Any
+// other has the precision of a double.
+func isRightResult(got, exact, a, b *big.Rat) bool {
+	rounded := rational(exact.FloatString(18))
+	if isFixed(a) && isFixed(b) && isFixed(rounded) && (isFixed(exact) || new(big.Rat).Abs(exact).Cmp(rational("0.001")) >= 0) {
+		return got.Cmp(rounded) == 0
 	}
-	return r
+	return isNear(got, exact, "5e-16", exact)
 }
 
 func TestArithmeticAgreesWithBigRationals(t *testing.T) {
@@ -65,21 +83,22 @@ func TestArithmeticAgreesWithBigRationals(t *testing.T) {
 		"floor(value.a + 0 * value.b)": func(a, _ *big.Rat) *big.Rat { return new(big.Rat).SetInt(new(big.Int).Div(a.Num(), a.Denom())) },
 	} {
 		rng := rand.New(rand.NewPCG(1, 2))
-		var pairs []string
+		g := load(t, "compute", `{"value":`+quoted(expression)+`}`)
 		for range 5000 {
-			x, y, want := randomDecimal(rng), randomDecimal(rng), "rejected 2: value: "+outOfRange
-			switch a, b := decimal(rational(x), 18), decimal(rational(y), 18); {
-			case a == nil || b == nil:
-			case b.Sign() == 0 && strings.ContainsAny(expression, "/%"):
-				want = "rejected 2: value: division by zero"
-			default:
-				if result := decimal(model(a, b), 18); result != nil {
-					want = strings.TrimSuffix(strings.TrimRight(result.FloatString(18), "0"), ".")
-				}
+			x, y := randomDecimal(rng), randomDecimal(rng)
+			if max(len(x), len(y)) > 38 && strings.Contains(expression, "%") {
+				continue // a remainder depends on the digits that an operand loses
 			}
-			pairs = append(pairs, `{"a":`+x+`,"b":`+y+`}`, want)
+			a, b, value := rational(x), rational(y), `{"a":`+x+`,"b":`+y+`}`
+			if b.Sign() == 0 && strings.ContainsAny(expression, "/%") {
+				becomes(t, g, value, "rejected 2: value: division by zero")
+				continue
+			}
+			got := g.Run(record.Record{Value: []byte(value)})
+			if len(got.Own) != 1 || !isRightResult(rational(string(got.Own[0].Value)), model(a, b), a, b) {
+				t.Fatalf("%s of %s: %q, want %s", expression, value, fates(got), model(a, b).FloatString(60))
+			}
 		}
-		t.Run(expression, func(t *testing.T) { becomes(t, load(t, "compute", `{"value":`+quoted(expression)+`}`), pairs...) })
 	}
 }
 

@@ -20,7 +20,6 @@ func evaluate(t *testing.T, expression string, r record.Record) string {
 }
 
 const (
-	outOfRange = "a number has more than 20 digits before its point"
 	notANumber = "an operand is not a number; convert text with number()"
 	notATime   = "a time is neither Unix milliseconds nor RFC 3339 text in the years 1 to 9999"
 	notAnIndex = "an index, length or number of places is not a whole number from 0 on"
@@ -42,10 +41,13 @@ func TestArithmetic(t *testing.T) {
 		`value.big + 2`: "9007199254740995", `18446744073709551615 - 1`: "18446744073709551614", `-9223372036854775808 % -1`: "0",
 		`value.o.p`: "1.50", `value.o.p + 0`: "1.5", `headers.retries + 1`: "13", `90s + 1ms`: "90001", `1d - 2h - 1m`: "79140000",
 		`value.z + 1`: "null", `1 / value.nothing`: "null", `1 / 0`: "division by zero", `1 % 0.0`: "division by zero",
-		`99999999999999999999 + 1`: outOfRange, `1e20 * 0`: outOfRange, `1e99999999999999999999 + 0`: outOfRange,
+		`99999999999999999999 + 1`: "100000000000000000000", `1e20 * 0`: "0", `1e99999999999999999999 + 0 > 1e400`: "true",
+		`1e300 * 1e300`: "1e600", `1e300 + 1`: "1e300", `1e300 % 7`: "1", `1e-300 / 3`: "3333333333333333e-316",
+		`1e-10 * 1e-10`: "0.00000000000000000001", `1 / 30000`: "0.00003333333333333333", `ceil(1e-300)`: "1",
+		`substring('abc', 1, 1e30)`: `"bc"`, `year(1e30)`: notATime, `year(1e-30)`: "1970",
 		`1e-99999999999999999999 + 0`: "0", `'1' + 1`: notANumber, `key + 1`: notANumber, `value.t + 1`: notANumber,
 		`round(2.5)`: "3", `round(-2.5)`: "-3", `round(1.005, 2)`: "1.01", `round(7, 99)`: "7", `round(1, -1)`: notAnIndex,
-		`floor(-0.1)`: "-1", `ceil(-0.1)`: "0", `ceil(1.231, 2)`: "1.24", `ceil(99999999999999999999.5)`: outOfRange,
+		`floor(-0.1)`: "-1", `ceil(-0.1)`: "0", `ceil(1.231, 2)`: "1.24", `ceil(99999999999999999999.5)`: "100000000000000000000",
 		`abs(-1.50)`: "1.5", `min(3, value.o.p, 2)`: "1.5", `max(3, value.n)`: "10", `max(1, value.z)`: "null",
 		`number(' +007.50 ')`: "7.5", `number('-1e2')`: "-100", `number(value.t)`: "1", `number(value.tags)`: notANumber,
 		`number('')`: "the argument of number is not a number", `number('--1')`: "the argument of number is not a number",

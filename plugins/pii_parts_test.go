@@ -242,6 +242,36 @@ func TestPIIInKeysAndHeaders(t *testing.T) {
 	refusals(t, "pii", map[string]string{`{"secret":"short"}`: `"secret" is too short`})
 }
 
+func TestPIIKeepsAKeyThatTheValueLabelsAsAnID(t *testing.T) {
+	const id = "4111111111111111"
+	keyed := func(key, value string) record.Record {
+		return record.Record{Key: []byte(strings.ReplaceAll(key, "#", id)), Value: []byte(strings.ReplaceAll(value, "#", id))}
+	}
+	for _, r := range []record.Record{
+		keyed("#", `{"order_id":#}`), keyed("user:#", `{"user":{"id":"#"}}`), keyed(`{"n":#}`, `{"userId":#}`), keyed("order-#", `{}`),
+		keyed("1767225600000000001", `{}`), keyed("4111111111111112", `{}`), keyed("2025550147", `{}`),
+	} {
+		expectFates(t, "pii", `{}`, "kept", r)
+	}
+	for config, records := range map[string][]record.Record{
+		`{}`: {
+			keyed("#", `{}`), keyed("#", `{"card_id":#}`), keyed("#", `{"id":#,"pan":#}`), keyed("#", `{"id":#`),
+			keyed("#/5500000000000004", `{"id":#}`), keyed("#@x.org", `{"id":#}`), {Key: []byte(id)},
+		},
+		`{"trust_labels":false}`: {keyed("#", `{"id":#}`)},
+	} {
+		for _, r := range records {
+			if got := fates(load(t, "pii", config).Run(r))[0]; !strings.HasPrefix(got, "rejected 2: the key has") {
+				t.Errorf("%s: %s %s: %s", config, r.Key, r.Value, got)
+			}
+		}
+	}
+	r := keyed("#", `{"id":#}`) // with a secret, the row and its tombstone get one hash
+	if got := load(t, "pii", `{"secret":"0123456789abcdef"}`).Run(r, record.Record{Key: r.Key}).Own; !bytes.Equal(got[0].Key, got[1].Key) {
+		t.Errorf("the keys are %s and %s", got[0].Key, got[1].Key)
+	}
+}
+
 func withHeader(name, value string) record.Record {
 	return record.Record{Key: []byte("k"), Value: []byte("v"), Headers: []record.RecordHeader{{Key: []byte(name), Value: []byte(value)}}}
 }

@@ -26,7 +26,7 @@ func TestStatefulPlugins(t *testing.T) {
 		{"aggregate", `{"fields":["n"]}`, []string{
 			`1 a {"n":0.1} > a {"count":1,"fields":{"n":{"count":1,"sum":0.1,"min":0.1,"max":0.1,"avg":0.1}}}`,
 			`1 a {"n":2e-1} > a {"count":2,"fields":{"n":{"count":2,"sum":0.3,"min":0.1,"max":0.2,"avg":0.15}}}`,
-			`1 a {"n":"1"} > rejected 2`, `1 a {"n":1e30} > rejected 2`, `1 b {} > b {"count":1,"fields":{"n":{"count":0}}}`,
+			`1 a {"n":"1"} > rejected 2`, `1 b {} > b {"count":1,"fields":{"n":{"count":0}}}`,
 			`1 b {"n":-9007199254740993} > b {"count":2,"fields":{"n":{"count":1,"sum":-9007199254740993,` +
 				`"min":-9007199254740993,"max":-9007199254740993,"avg":-9007199254740993}}}`,
 		}},

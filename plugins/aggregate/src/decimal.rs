@@ -2,12 +2,12 @@
 
 use crate::digits;
 
-pub const PLACES: i32 = 18;
+pub const PLACES: i32 = float::PLACES as i32;
 pub const ONE: u128 = 10u128.pow(PLACES as u32);
 /// The inverse of 5^18 modulo 2^64. Multiplying by it divides a multiple of 5^18 exactly.
 const INVERSE: u64 = 0xc177_3b91_fac1_0669;
 
-/// Reads a JSON number, rounded to 18 places. `None` if it is above 1.7e20.
+/// Reads a JSON number. `None` if it has more than 18 places or is above 1.7e20.
 #[inline(always)]
 pub fn parse(number: &[u8]) -> Option<i128> {
     digits::whole(number).map(from_whole).or_else(|| parse_any(number))
@@ -26,15 +26,16 @@ fn parse_any(number: &[u8]) -> Option<i128> {
     let (mut n, mut read) = (0i128, 0);
     for digit in digits.bytes().filter(u8::is_ascii_digit).map(|d| i128::from(d - b'0')) {
         if read >= kept {
-            n = n.checked_add((read == kept && digit >= 5).into())?;
-            break;
+            (digit == 0).then_some(())?;
+            continue;
         }
         (n, read) = (n.checked_mul(10)?.checked_add(digit)?, read + 1);
     }
     if n != 0 && read < kept {
         n = n.checked_mul(10i128.checked_pow(u32::try_from(kept - read).ok()?)?)?;
     }
-    Some(if text.starts_with('-') { -n } else { n })
+    // `order` needs the greatest decimal for the numbers beyond it.
+    (n < i128::MAX).then_some(if text.starts_with('-') { -n } else { n })
 }
 
 /// Multiplies in halves, because a guest needs a call for a product of 128 bits.

@@ -4,6 +4,7 @@ use crate::groups::Siblings;
 use crate::layout::{Column, Layout};
 use crate::subtotals::Subtotals;
 use crate::{decimal, distinct, order, top, Refusal, CODE_UNUSABLE};
+use float::Float;
 use json::{kind, several_reason, Field, Fields, Found, Identity, Kind, CODE_NOT_JSON, CODE_SEVERAL};
 use std::ops::Range;
 use std::rc::Rc;
@@ -28,6 +29,8 @@ enum Use {
 #[derive(Default)]
 pub struct Parts {
     pub numbers: Vec<(usize, i128)>,
+    /// The numbers that no decimal holds exactly.
+    pub floats: Vec<(usize, Float)>,
     pub distinct: Vec<distinct::Member>,
     /// The places in the value.
     pub picks: Vec<(usize, Range<usize>)>,
@@ -205,6 +208,7 @@ fn unusable(path: Option<&Field>, why: &str) -> Refusal {
 impl Parts {
     fn clear(&mut self) {
         self.numbers.clear();
+        self.floats.clear();
         self.distinct.clear();
         self.picks.clear();
         self.terms.clear();
@@ -223,8 +227,10 @@ impl Parts {
         let (list, i) = match (usage, kind(text)) {
             (Use::Nothing, _) | (_, Kind::Null) => return Ok(()),
             (Use::Number(i), Kind::Number) => {
-                let number = decimal::parse(text).ok_or_else(|| unusable(path, "is above 1.7e20"))?;
-                self.numbers.push((i, number));
+                match decimal::parse(text) {
+                    Some(number) => self.numbers.push((i, number)),
+                    None => self.floats.push((i, Float::parse(text))),
+                }
                 return Ok(());
             }
             (Use::Number(_), _) => return Err(unusable(path, "is not a number")),
@@ -256,12 +262,12 @@ impl Parts {
             let path = term.of.as_ref();
             let text = self.terms.iter().find(|(other, _)| *other == i).map(|(_, place)| &value[place.clone()]);
             match text.map(|text| (text, kind(text))) {
-                None if path.is_none() => order::number(Some(at.into()), term.ascending, &mut self.order),
+                None if path.is_none() => order::decimal(Some(at.into()), term.ascending, &mut self.order),
                 None => return Err(unusable(path, "is missing or null")),
-                Some((text, Kind::Number)) => {
-                    let number = decimal::parse(text).ok_or_else(|| unusable(path, "is above 1.7e20"))?;
-                    order::number(Some(number), term.ascending, &mut self.order);
-                }
+                Some((text, Kind::Number)) => match decimal::parse(text) {
+                    None => order::float(Float::parse(text), term.ascending, &mut self.order),
+                    number => order::decimal(number, term.ascending, &mut self.order),
+                },
                 Some((text, Kind::String)) => order::string(&json::text(text), term.ascending, &mut self.order),
                 Some(_) => return Err(unusable(path, "is neither a number nor a string")),
             }

@@ -1,7 +1,8 @@
 //! The settings that say what a result contains.
 
+use crate::keys;
 use crate::subtotals::Subtotals;
-use crate::{decimal, keys};
+use float::Float;
 use json::{elements, kind, members, text, Field, Kind, Settings};
 
 const SETTINGS: [&str; 11] = [
@@ -75,7 +76,7 @@ pub struct Layout {
     /// A term without a field is the timestamp.
     pub top_records: Option<Top<Option<Field>>>,
     pub top_groups: Option<Top<Measure>>,
-    pub threshold: Option<(Measure, i128)>,
+    pub threshold: Option<(Measure, Float)>,
 }
 
 impl Layout {
@@ -143,8 +144,8 @@ impl Layout {
         let Some(limit) = limit else {
             return of.map_or(Ok(()), |_| Err(r#""threshold_of" needs "threshold""#.into()));
         };
-        let limit = Some(limit).filter(|limit| kind(limit) == Kind::Number).and_then(decimal::parse);
-        let limit = limit.ok_or(r#""threshold" must be a number of at most 1.7e20"#)?;
+        let limit = Some(limit).filter(|limit| kind(limit) == Kind::Number).map(Float::parse);
+        let limit = limit.ok_or(r#""threshold" must be a number"#)?;
         let measure = self.measure(of.as_deref().unwrap_or("count")).map_err(|why| s.error("threshold_of", why))?;
         self.threshold = Some((measure, limit));
         Ok(())

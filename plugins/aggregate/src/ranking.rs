@@ -16,11 +16,12 @@ use crate::input::Input;
 use crate::keys::Series;
 use crate::layout::{Layout, Measure, Top};
 use crate::open::Open;
+use crate::order::Form;
 use crate::step::Step;
 use crate::timer::Timer;
 use crate::totals::{self, Totals};
 use crate::wire::{self, Reader, Writer, FOREIGN};
-use crate::{emit, order, sets, Outcome};
+use crate::{emit, sets, Outcome};
 use json::{assign, Missing};
 use std::rc::Rc;
 use wasmill::{bytes::equal, state, Output};
@@ -128,8 +129,7 @@ fn open(series: Series, end: i64, layout: &Layout) -> bool {
 struct Progress {
     layout: Vec<u8>,
     begun: bool,
-    /// An earlier version of the plugin has begun, so the orders are of `order::number`, not of `order::total`.
-    narrow: bool,
+    form: Form,
     /// All groups have been compared.
     merged: bool,
     /// The next group, or the next candidate.
@@ -145,22 +145,18 @@ impl Progress {
         let mut r = Reader(stored);
         let (layout, begun, merged) = (r.bytes().to_vec(), r.flag(), r.flag());
         let (cursor, best, taken) = (r.bytes().to_vec(), r.bytes().to_vec(), r.uint());
-        let narrow = if r.0.is_empty() { begun } else { r.flag() };
-        Progress { layout, begun, narrow, merged, cursor, best, taken }
+        let form = match (!r.0.is_empty()).then(|| r.uint()) {
+            Some(0) if begun => Form::Sum,
+            Some(1) | None if begun => Form::Decimal,
+            _ => Form::Float,
+        };
+        Progress { layout, begun, form, merged, cursor, best, taken }
     }
 
     fn store(&self, key: &[u8]) {
         let mut value = Vec::new();
         value.bytes(&self.layout).uint(self.begun.into()).uint(self.merged.into());
-        state::put(key, value.bytes(&self.cursor).bytes(&self.best).uint(self.taken).uint(self.narrow.into()));
-    }
-
-    fn term_bytes(&self) -> usize {
-        if self.narrow {
-            order::NUMBER_BYTES
-        } else {
-            order::TOTAL_BYTES
-        }
+        state::put(key, value.bytes(&self.cursor).bytes(&self.best).uint(self.taken).uint(self.form as u64));
     }
 
     /// Reports whether a group is among the best so far. Groups come in the order that breaks their ties.
@@ -295,12 +291,7 @@ impl Closing<'_> {
     fn consider(&mut self, group: &[u8], totals: &Totals, order: &mut Vec<u8>) {
         order.clear();
         for term in &self.top.terms {
-            let total = totals.measure(term.of);
-            if self.progress.narrow {
-                order::number(total.filter(|n| n.wraps == 0).map(|n| n.low), term.ascending, order);
-            } else {
-                order::total(total, term.ascending, order);
-            }
+            self.progress.form.total(totals.measure(term.of), term.ascending, order);
         }
         if self.progress.offer(order, self.top) {
             let mut result = Vec::new();
@@ -312,7 +303,7 @@ impl Closing<'_> {
 
     /// Emits or discards further candidates, and reports whether the step has sufficed.
     fn emit_best(&mut self, out: &mut Output) -> bool {
-        let width = self.top.terms.len() * self.progress.term_bytes();
+        let width = self.top.terms.len() * self.progress.form.bytes();
         let (top, end, Progress { cursor, best, taken, .. }) = (self.top, self.end, &mut self.progress);
         self.step.walk(&key_at(self.series, CANDIDATE, end), cursor, |key, rest, mut result| {
             let (order, group) = rest.split_at(width);

@@ -113,7 +113,7 @@ fn close(timer: &Timer, group: &[u8], at: i64, head: Option<&[u8]>, out: &mut Ou
         let window = queue.push(at, &totals);
         let report = match window.layout.threshold {
             None => true,
-            Some((measure, limit)) => window.measure(measure) >= Some(limit.into()) && queue.begins_episode(at),
+            Some((measure, limit)) => window.measure(measure) >= Some(limit) && queue.begins_episode(at),
         };
         if report {
             window.render(Some((at + 1 - size, at + 1)), &mut value);

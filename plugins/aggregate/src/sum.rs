@@ -1,9 +1,10 @@
 //! Sums that stay exact beyond the range of a decimal.
 
 use crate::decimal;
+use float::Float;
 
-/// The decimal `wraps` * 2^128 + `low`. The order of the fields makes the comparison numeric.
-#[derive(Clone, Copy, Default, PartialEq, PartialOrd)]
+/// The decimal `wraps` * 2^128 + `low`.
+#[derive(Clone, Copy, Default)]
 pub struct Sum {
     pub wraps: i64,
     pub low: i128,
@@ -32,18 +33,30 @@ impl Sum {
         quotient as i128 * i128::from(self.wraps.signum())
     }
 
-    /// Reads what `write` wrote.
-    pub fn parse(text: &[u8]) -> Self {
+    #[inline(always)]
+    pub fn float(self) -> Float {
+        if self.wraps == 0 {
+            return Float::new(self.low, (-decimal::PLACES).into());
+        }
+        let mut text = Vec::new();
+        self.write(&mut text);
+        Float::parse(&text)
+    }
+
+    /// Reads what `write` wrote. `None` if the number has an exponent or more than 18 places.
+    pub fn parse(text: &[u8]) -> Option<Self> {
         let sign = if text.starts_with(b"-") { -1 } else { 1 };
         let places = text.iter().rev().position(|&c| c == b'.').unwrap_or(0);
-        let padding = std::iter::repeat_n(&b'0', decimal::PLACES as usize - places);
-        text.iter().filter(|c| c.is_ascii_digit()).chain(padding).fold(Sum::default(), |before, digit| {
+        let missing = (decimal::PLACES as usize).checked_sub(places).filter(|_| !text.contains(&b'e'))?;
+        let digits = text.iter().filter(|c| c.is_ascii_digit()).chain(std::iter::repeat_n(&b'0', missing));
+        Some(digits.fold(Sum::default(), |before, digit| {
             let mut sum = Sum::from(sign * i128::from(digit - b'0'));
             (0..10).for_each(|_| sum.add(before));
             sum
-        })
+        }))
     }
 
+    #[inline(never)]
     pub fn write(self, to: &mut Vec<u8>) {
         if self.wraps == 0 {
             return decimal::write(self.low, to);

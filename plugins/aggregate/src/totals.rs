@@ -8,9 +8,9 @@ use crate::rendered::Rendered;
 use crate::sets::{Set, Sets, Values};
 use crate::stats::{each, Stats};
 use crate::subtotals::Subtotals;
-use crate::sum::Sum;
 use crate::wire::{equal_long, Reader, Writer, FOREIGN};
-use crate::{decimal, digits, top};
+use crate::{digits, top};
+use float::Float;
 use std::rc::Rc;
 
 /// The first byte of encoded totals. Totals that are stored as their result begin with a brace.
@@ -23,6 +23,8 @@ const SUBTOTALS_VERSION: u8 = 4;
 const REMOVED_VERSION: u8 = 5;
 /// Added to the version of totals that may hold a lane, which earlier plugins would emit as a part of the value.
 const LANED: u8 = 0x10;
+/// Added to the version of totals with floating-point numbers, which earlier plugins would misread.
+const FLOATING: u8 = 0x20;
 /// Totals of this version have no `Values`.
 const KEYED_VERSION: u8 = 1;
 
@@ -161,6 +163,9 @@ impl Totals {
         for &(i, n) in &input.parts.numbers {
             self.stats[i].add(n);
         }
+        for (i, n) in &input.parts.floats {
+            self.stats[*i].add_float(n);
+        }
         for (i, place) in &input.parts.picks {
             self.picks[*i].offer(input.at, input.lane, &input.value[place.clone()], *i < self.layout.firsts);
         }
@@ -213,15 +218,15 @@ impl Totals {
         }
     }
 
-    /// Returns a total as a decimal, unless no record has its field.
-    pub fn measure(&self, measure: Measure) -> Option<Sum> {
+    /// Returns a total, unless no record has its field.
+    pub fn measure(&self, measure: Measure) -> Option<Float> {
         match measure {
-            Measure::Count => Some(decimal::from_whole(self.count).into()),
+            Measure::Count => Some(Float::new(self.count.into(), 0)),
             Measure::Sum(i) => self.stats[i].sum(),
             Measure::Min(i) => self.stats[i].min(),
             Measure::Max(i) => self.stats[i].max(),
             Measure::Avg(i) => self.stats[i].avg(),
-            Measure::Distinct(i) => Some(decimal::from_whole(self.distinct[i].count).into()),
+            Measure::Distinct(i) => Some(Float::new(self.distinct[i].count.into(), 0)),
         }
     }
 
@@ -232,6 +237,7 @@ impl Totals {
             None if self.values.has_pending() => PENDING_VERSION,
             None => VERSION,
         };
+        let version = if self.stats.iter().any(Stats::is_floating) { version | FLOATING } else { version };
         to.push(if self.picks.is_empty() && self.top.is_empty() { version } else { version | LANED });
         to.bytes(&self.layout.text).uints([self.count, self.partial.into(), self.epoch]);
         self.counts.encode(to);
@@ -253,7 +259,7 @@ impl Totals {
     pub fn read(&mut self, stored: &[u8]) {
         match stored {
             [b'{', ..] => self.parse(stored),
-            [version, rest @ ..] if (KEYED_VERSION..=REMOVED_VERSION).contains(&(version & !LANED)) => {
+            [version, rest @ ..] if (KEYED_VERSION..=REMOVED_VERSION).contains(&(version & !(LANED | FLOATING))) => {
                 self.decode(stored, Reader(rest))
             }
             _ => panic!("{FOREIGN}"),
@@ -306,7 +312,7 @@ impl Totals {
         }
         let [count, partial, epoch] = r.uints();
         (self.count, self.partial, self.epoch) = (count, partial != 0, epoch);
-        self.counts.decode(&mut r, stored[0] & !LANED == REMOVED_VERSION);
+        self.counts.decode(&mut r, stored[0] & !(LANED | FLOATING) == REMOVED_VERSION);
         self.stats.fill_with(|| Stats::decode(&mut r));
         let keyed = stored[0] == KEYED_VERSION;
         for (set, i) in self.distinct.iter_mut().zip(0..) {

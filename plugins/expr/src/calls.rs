@@ -1,10 +1,10 @@
 //! Declares the functions, and checks their arguments when an expression is read.
 
-use crate::decimal::Rounding;
 use crate::functions::{Clock, Function, Math, Text};
 use crate::pattern::Pattern;
 use crate::term::{Case, Term};
 use crate::{time, Expr, Literal};
+use float::Rounding;
 use std::cmp::Ordering;
 
 const ANY: usize = usize::MAX;
@@ -101,7 +101,7 @@ fn quoted<'a>(arg: Option<&'a Term>, what: &str) -> Result<&'a [u8], String> {
 
 fn whole(arg: &Term) -> Option<i64> {
     let Term::Number(n, _) = arg else { return None };
-    n.floor().filter(|&floor| n.compare(floor.into()).is_eq())
+    Some(n.floor()).filter(|&floor| n.compare(floor.into()).is_eq())
 }
 
 fn pattern(args: &[Term]) -> Result<Box<Pattern>, String> {

@@ -1,28 +1,17 @@
-//! Decimal numbers with 20 digits before the point and 18 after it. A result with more places is rounded half away from
-//! zero. Most numbers fit in 64 bits, which a guest computes much faster than 128.
+//! Decimal numbers. Those with up to 20 digits before the point and 18 after it have a fixed point, and all others are
+//! computed as a `Float`. Most fit in 64 bits, which a guest computes much faster than 128.
 
 use crate::short::Short;
+use float::{power, Float, Rounding, MIN_DIGITS, PLACES};
 use json::digits;
 use std::cmp::Ordering;
 use wasmill::bytes::{find, only};
 
-pub const PLACES: u32 = 18;
 const WHOLE_DIGITS: u32 = 20;
+/// The scale of a `Float` is its exponent plus this, which is far above `PLACES`.
+const FLOAT_SCALE: i64 = 1 << 30;
 
-static POWERS: [u128; 39] = {
-    let (mut all, mut i) = ([1; 39], 1);
-    while i < all.len() {
-        all[i] = all[i - 1] * 10;
-        i += 1;
-    }
-    all
-};
-
-fn power(exponent: u32) -> u128 {
-    POWERS[exponent as usize]
-}
-
-/// `digits` divided by 10 to the power of `scale`.
+/// `digits` divided by 10 to the power of `scale`, or a `Float`.
 #[derive(Clone, Copy)]
 #[repr(C, packed(8))]
 pub struct Decimal {
@@ -30,11 +19,13 @@ pub struct Decimal {
     scale: u32,
 }
 
-#[derive(Clone, Copy)]
-pub enum Rounding {
-    Nearest,
-    Down,
-    Up,
+impl From<Float> for Decimal {
+    #[inline(never)]
+    fn from(n: Float) -> Self {
+        let ((units, exact), (digits, exponent)) = (n.fixed(), n.parts());
+        let fixed = Self::new(units < 0, units.unsigned_abs(), PLACES).filter(|_| exact);
+        fixed.unwrap_or(Decimal { digits, scale: (exponent + FLOAT_SCALE) as u32 })
+    }
 }
 
 impl From<i64> for Decimal {
@@ -44,11 +35,29 @@ impl From<i64> for Decimal {
 }
 
 impl Decimal {
-    /// Returns `None` if the number is out of range, as all operations do.
+    /// Returns `None` if the number is too large for a fixed point.
     #[inline(always)]
     fn new(negative: bool, magnitude: u128, scale: u32) -> Option<Self> {
         let digits = (magnitude < power(WHOLE_DIGITS + scale)).then_some(magnitude as i128)?;
         Some(Decimal { digits: if negative { -digits } else { digits }, scale })
+    }
+
+    #[inline(always)]
+    fn is_fixed(self) -> bool {
+        self.scale <= PLACES
+    }
+
+    #[inline(never)]
+    fn float(self) -> Float {
+        let scale = i64::from(self.scale);
+        Float::new(self.digits, if self.is_fixed() { -scale } else { scale - FLOAT_SCALE })
+    }
+
+    /// Applies the first operation if both numbers have a fixed point, and the second if they or the result do not.
+    #[inline(always)]
+    fn combine(self, other: Self, fixed: impl FnOnce() -> Option<Self>, floating: fn(Float, Float) -> Float) -> Self {
+        let result = if self.is_fixed() && other.is_fixed() { fixed() } else { None };
+        result.unwrap_or_else(|| floating(self.float(), other.float()).into())
     }
 
     /// The digits of 1 at a scale.
@@ -85,11 +94,13 @@ impl Decimal {
 
     /// Reads any JSON number.
     #[inline(always)]
-    pub fn parse(number: &[u8]) -> Option<Self> {
-        Self::parse_short(number).or_else(|| Self::parse_fraction(number)).or_else(|| Self::parse_long(number))
+    pub fn parse(number: &[u8]) -> Self {
+        Self::parse_short(number)
+            .or_else(|| Self::parse_fraction(number))
+            .unwrap_or_else(|| Float::parse(number).into())
     }
 
-    /// Is `parse_long` for a number with 9 to 18 places and no exponent, such as a quotient. It reads eight digits at a time.
+    /// Reads a number with 9 to 18 places and no exponent, such as a quotient. It reads eight digits at a time.
     #[inline(never)]
     fn parse_fraction(number: &[u8]) -> Option<Self> {
         let unsigned = number.strip_prefix(b"-").unwrap_or(number);
@@ -101,35 +112,12 @@ impl Decimal {
         Self::new(unsigned.len() < number.len(), magnitude, PLACES)
     }
 
-    #[inline(never)]
-    fn parse_long(number: &[u8]) -> Option<Self> {
-        let end = number.iter().position(|c| matches!(c, b'e' | b'E')).unwrap_or(number.len());
-        let (mantissa, exponent) = number.split_at(end);
-        let size = exponent.iter().filter(|c| c.is_ascii_digit());
-        let size = size.fold(0, |n, c| (n * 10 + i64::from(c - b'0')).min(1 << 40));
-        let digits = mantissa.strip_prefix(b"-").unwrap_or(mantissa);
-        let point = digits.iter().position(|&c| c == b'.').unwrap_or(digits.len()) as i64;
-        let mut wanted = point + if exponent.contains(&b'-') { -size } else { size } + i64::from(PLACES);
-        let mut n = 0;
-        for digit in digits.iter().filter(|c| c.is_ascii_digit()).map(|c| u128::from(c - b'0')) {
-            if wanted <= 0 {
-                n += u128::from(wanted == 0 && digit >= 5);
-                break;
-            }
-            if n >= power(WHOLE_DIGITS + PLACES - 1) {
-                return None;
-            }
-            (n, wanted) = (n * 10 + digit, wanted - 1);
-        }
-        if n != 0 && wanted > 0 {
-            n = n.checked_mul(*POWERS.get(usize::try_from(wanted).ok()?)?)?;
-        }
-        Self::new(number[0] == b'-', n, PLACES)
-    }
-
     /// Appends the number without trailing zeros in its fraction.
     #[inline(never)]
     pub fn write(self, to: &mut Vec<u8>) {
+        if !self.is_fixed() {
+            return self.float().write(to);
+        }
         if self.is_negative() {
             to.push(b'-');
         }
@@ -173,82 +161,86 @@ impl Decimal {
     }
 
     pub fn compare(self, other: Self) -> Ordering {
+        if !self.is_fixed() || !other.is_fixed() {
+            return self.float().cmp(&other.float());
+        }
         let (a, b, _) = self.aligned(other);
         a.cmp(&b)
     }
 
-    pub fn plus(self, other: Self) -> Option<Self> {
-        let (a, b, scale) = self.aligned(other);
-        let sum = a.checked_add(b)?;
-        Self::new(sum < 0, sum.unsigned_abs(), scale)
+    pub fn plus(self, other: Self) -> Self {
+        let fixed = || {
+            let (a, b, scale) = self.aligned(other);
+            let sum = a.checked_add(b)?;
+            Self::new(sum < 0, sum.unsigned_abs(), scale)
+        };
+        self.combine(other, fixed, Float::plus)
     }
 
-    pub fn times(self, other: Self) -> Option<Self> {
-        let (a, b, scale) = (self.magnitude(), other.magnitude(), self.scale + other.scale);
-        let product = if scale <= PLACES && a.leading_zeros() + b.leading_zeros() >= 192 {
-            (a as u64).wrapping_mul(b as u64).into()
-        } else {
-            ratio(a, b, power(scale.saturating_sub(PLACES)))?
+    pub fn times(self, other: Self) -> Self {
+        let fixed = || {
+            let (a, b, scale) = (self.magnitude(), other.magnitude(), self.scale + other.scale);
+            let product = if scale <= PLACES && a.leading_zeros() + b.leading_zeros() >= 192 {
+                (a as u64).wrapping_mul(b as u64).into()
+            } else {
+                ratio(a, b, power(scale.saturating_sub(PLACES)))?
+            };
+            Self::new(self.is_negative() != other.is_negative(), product, scale.min(PLACES))
         };
-        Self::new(self.is_negative() != other.is_negative(), product, scale.min(PLACES))
+        self.combine(other, fixed, |a, b| a.times(b).shortened(Rounding::Nearest))
     }
 
     /// The divisor must not be zero.
-    pub fn divided(self, by: Self) -> Option<Self> {
-        let quotient = ratio(self.magnitude(), power(PLACES + by.scale - self.scale), by.magnitude())?;
-        Self::new(self.is_negative() != by.is_negative(), quotient, PLACES)
+    pub fn divided(self, by: Self) -> Self {
+        let fixed = || {
+            let quotient = ratio(self.magnitude(), power(PLACES + by.scale - self.scale), by.magnitude())?;
+            Self::new(self.is_negative() != by.is_negative(), quotient, PLACES)
+        };
+        self.combine(by, fixed, |a, b| a.divided(b).shortened(Rounding::Nearest))
     }
 
     /// The result has the sign of the dividend. The divisor must not be zero.
     pub fn remainder(self, by: Self) -> Self {
-        let (a, b, scale) = self.aligned(by);
-        let digits = match (i64::try_from(a), i64::try_from(b)) {
-            (Ok(a), Ok(b)) => a.wrapping_rem(b).into(),
-            _ => a % b,
+        let fixed = || {
+            let (a, b, scale) = self.aligned(by);
+            let digits = match (i64::try_from(a), i64::try_from(b)) {
+                (Ok(a), Ok(b)) => a.wrapping_rem(b).into(),
+                _ => a % b,
+            };
+            Some(Decimal { digits, scale })
         };
-        Decimal { digits, scale }
+        self.combine(by, fixed, Float::remainder)
     }
 
     #[inline(never)]
-    pub fn rounded(self, places: u32, rounding: Rounding) -> Option<Self> {
-        if self.scale <= places {
-            return Some(self);
-        }
-        let unit = power(self.scale - places);
-        let units = self.magnitude() / unit;
-        let rest = self.magnitude() - units * unit;
-        let away = match rounding {
-            Rounding::Nearest => rest * 2 >= unit,
-            Rounding::Down => rest != 0 && self.is_negative(),
-            Rounding::Up => rest != 0 && !self.is_negative(),
+    pub fn rounded(self, places: u32, rounding: Rounding) -> Self {
+        let fixed = || {
+            if self.scale <= places {
+                return Some(self);
+            }
+            let unit = power(self.scale - places);
+            let units = self.magnitude() / unit;
+            let away = rounding.is_away(self.is_negative(), self.magnitude() - units * unit, unit);
+            Self::new(self.is_negative(), units + u128::from(away), places)
         };
-        Self::new(self.is_negative(), units + u128::from(away), places)
+        self.is_fixed().then(fixed).flatten().unwrap_or_else(|| self.float().rounded(places.into(), rounding).into())
     }
 
-    /// The greatest integer that is not above the number.
+    /// The greatest integer that is not above the number. The result saturates.
     #[inline(always)]
-    pub fn floor(self) -> Option<i64> {
-        let whole = if self.scale == 0 { self } else { self.rounded(0, Rounding::Down)? };
-        i64::try_from(whole.digits).ok()
+    pub fn floor(self) -> i64 {
+        let whole = if self.scale == 0 { self } else { self.rounded(0, Rounding::Down) };
+        let digits = match whole.scale {
+            1..=PLACES => whole.digits / power(whole.scale) as i128,
+            _ => whole.digits, // a `Float` has 38
+        };
+        i64::try_from(digits).unwrap_or(if digits < 0 { i64::MIN } else { i64::MAX })
     }
 }
 
-/// a * b / c, rounded. c is below 2^127.
-#[inline(never)]
+/// a * b / c, rounded. `None` if it is too large, or if rounding would leave too few digits.
+#[inline(always)]
 fn ratio(a: u128, b: u128, c: u128) -> Option<u128> {
-    let (mut low, mut rest) = a.carrying_mul(b, 0);
-    if rest == 0 {
-        (low, rest) = (low / c, low % c);
-    } else if rest >= c {
-        return None;
-    } else {
-        for _ in 0..128 {
-            // Long division: the bits of the quotient replace those of the dividend.
-            (rest, low) = (rest << 1 | low >> 127, low << 1);
-            if rest >= c {
-                (rest, low) = (rest - c, low | 1);
-            }
-        }
-    }
-    low.checked_add(u128::from(rest * 2 >= c))
+    let (quotient, rest) = float::ratio(a, b, c)?;
+    (rest == 0 || quotient >= power(MIN_DIGITS - 1)).then_some(quotient.checked_add((rest * 2 >= c).into())?)
 }

@@ -1,13 +1,14 @@
 //! Evaluates the calls of functions. `calls` has checked their arguments.
 
-use crate::decimal::{Decimal, Rounding, PLACES};
+use crate::decimal::Decimal;
 use crate::numeral;
 use crate::pattern::Pattern;
 use crate::scope::Facts;
 use crate::term::Term;
 use crate::text;
 use crate::time::{self, Date, DAY};
-use crate::value::{Value, OUT_OF_RANGE};
+use crate::value::Value;
+use float::Rounding;
 use json::elements;
 use std::cmp::Ordering;
 use std::ops::ControlFlow;
@@ -145,8 +146,8 @@ impl<'a> Facts<'a> {
             Math::Abs => Some(self.number_of(&args[0])?.abs()),
             Math::Round(rounding) => {
                 let number = self.number_of(&args[0])?;
-                let places = args.get(1).map_or(Some(0), |term| self.index(term))?.min(PLACES as usize);
-                number.rounded(places as u32, rounding).or_else(|| self.scratch.fail(OUT_OF_RANGE))
+                let places = args.get(1).map_or(Some(0), |term| self.index(term))?;
+                Some(number.rounded(places as u32, rounding))
             }
             Math::Extreme(wanted) => args[1..].iter().try_fold(self.number_of(&args[0])?, |best, term| {
                 self.number_of(term).map(|n| if n.compare(best) == wanted { n } else { best })
@@ -171,7 +172,9 @@ impl<'a> Facts<'a> {
     fn compute_index(&self, term: &'a Term) -> Option<usize> {
         let number = self.number_of(term)?;
         match number.floor() {
-            Some(n @ 0..) if number.compare(n.into()).is_eq() => Some(usize::try_from(n).unwrap_or(usize::MAX)),
+            n @ 0.. if n == i64::MAX || number.compare(n.into()).is_eq() => {
+                Some(usize::try_from(n).unwrap_or(usize::MAX))
+            }
             _ => self.scratch.fail("an index, length or number of places is not a whole number from 0 on"),
         }
     }

@@ -3,11 +3,12 @@
 //!
 //! Every result equals that of `Decimal`. `None` only means that the general evaluation decides, so no fault is raised here.
 
-use crate::decimal::{Decimal, PLACES};
+use crate::decimal::Decimal;
 use crate::functions::{clock, Function};
 use crate::scope::Facts;
 use crate::term::{Operator, Term};
 use crate::{time, Subject};
+use float::PLACES;
 use json::digits;
 use std::cmp::Ordering;
 use std::num::NonZeroI64;

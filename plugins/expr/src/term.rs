@@ -4,7 +4,7 @@ use crate::decimal::Decimal;
 use crate::functions::Function;
 use crate::scope::Facts;
 use crate::short::Short;
-use crate::value::{Value, OUT_OF_RANGE};
+use crate::value::Value;
 use crate::{text, Expr, Literal, Subject};
 use json::digits;
 
@@ -139,15 +139,14 @@ impl<'a> Facts<'a> {
         let mut result = self.number_of(first)?;
         for (operator, term) in steps {
             let operand = if let Term::Number(n, _) = term { **n } else { self.number_of(term)? };
-            let next = match operator {
+            result = match operator {
                 Operator::Add => result.plus(operand),
                 Operator::Subtract => result.plus(operand.negated()),
                 Operator::Multiply => result.times(operand),
                 _ if operand.is_zero() => return self.scratch.fail("division by zero"),
                 Operator::Divide => result.divided(operand),
-                Operator::Remainder => Some(result.remainder(operand)),
+                Operator::Remainder => result.remainder(operand),
             };
-            result = next.or_else(|| self.scratch.fail(OUT_OF_RANGE))?;
         }
         Some(result)
     }

@@ -7,7 +7,6 @@ use json::{compare_numbers, is_number, plain_value, respelled, unquote};
 use std::cmp::Ordering;
 use wasmill::bytes::equal;
 
-pub const OUT_OF_RANGE: &str = "a number has more than 20 digits before its point";
 pub const NOT_A_TIME: &str = "a time is neither Unix milliseconds nor RFC 3339 text in the years 1 to 9999";
 
 #[derive(Clone, Copy)]
@@ -68,7 +67,7 @@ impl<'a> Facts<'a> {
     pub(crate) fn to_number(&self, value: &Value) -> Option<Decimal> {
         match (value, value.digits()) {
             (Value::Number(n), _) => Some(*n),
-            (_, Some(digits)) => Decimal::parse(digits).or_else(|| self.scratch.fail(OUT_OF_RANGE)),
+            (_, Some(digits)) => Some(Decimal::parse(digits)),
             _ => self.scratch.fail("an operand is not a number; convert text with number()"),
         }
     }
@@ -100,7 +99,7 @@ impl<'a> Facts<'a> {
     #[inline(never)]
     pub(crate) fn to_time(&self, value: &Value<'a>) -> Option<i64> {
         let time = match value {
-            _ if value.is_number() => self.to_number(value)?.floor().filter(|time| time::RANGE.contains(time)),
+            _ if value.is_number() => Some(self.to_number(value)?.floor()).filter(|time| time::RANGE.contains(time)),
             _ if value.is_text() => time::parse_standard(self.to_text(value)?),
             _ => None,
         };

@@ -84,8 +84,25 @@ impl Detector {
     /// parsers round such numbers; a card label overrides this.
     #[inline(never)]
     pub fn is_long_id(&self, number: &[u8], json: &[u8]) -> bool {
-        let context = Context { json, trust_labels: self.trust_labels };
+        let context = self.context(json);
         self.trust_labels && !json.is_empty() && digits_end(number, 0) > 16 && context.label(number, 0) != Label::Card
+    }
+
+    /// Whether the digits are as long as a card number, and occur in JSON only as a member with the label of an id.
+    pub fn is_labelled_id(&self, digits: &[u8], json: &[u8]) -> bool {
+        let (mut as_id, mut otherwise) = (false, false);
+        let mut visit = |leaf: Range<usize>| {
+            if *json::text(&json[leaf.clone()]) == *digits {
+                let id = self.context(&json[..leaf.start]).label(digits, 0) == Label::Number;
+                (as_id, otherwise) = (as_id || id, otherwise || !id);
+            }
+        };
+        (13..=19).contains(&digits.len()) && json::leaves(json, &mut visit).is_ok() && as_id && !otherwise
+    }
+
+    #[inline(always)]
+    fn context<'a>(&self, json: &'a [u8]) -> Context<'a> {
+        Context { json, trust_labels: self.trust_labels }
     }
 
     /// Whether a string or number in JSON is the log position of a change event.
@@ -96,7 +113,7 @@ impl Detector {
     #[inline(always)]
     fn scan(&self, text: &[u8], json: &[u8], found: &mut Vec<(Range<usize>, Kind)>) {
         found.clear();
-        let mut scan = Scan { text, done: 0, context: Context { json, trust_labels: self.trust_labels }, found };
+        let mut scan = Scan { text, done: 0, context: self.context(json), found };
         let mut at = 0;
         while at < text.len() {
             at = match text[at] {

@@ -71,7 +71,7 @@ struct Pii {
     on_binary: Action,
     keys: Cover,
     /// Keys are hashed, because compaction would merge all keys that had the same mask. Without a secret, a hash could be
-    /// reversed by guessing, so the record is rejected.
+    /// reversed by guessing, so the record is rejected, unless its value shows that the key is an id.
     key_hash: Option<Hmac<Sha256>>,
     headers: Cover,
     masker: Masker,
@@ -161,6 +161,9 @@ impl Pii {
             self.screen(key, "the key", out)?;
         }
         let Some(finding) = self.masker.mask(key, None).filter(|f| self.keys.includes(key, f)) else { return Ok(None) };
+        if self.key_hash.is_none() && self.on_found == Action::Mask && self.masker.has_only_ids(key, r.value()) {
+            return Ok(None);
+        }
         self.admit(finding, "the key", out)?;
         let Some(hash) = &self.key_hash else {
             let remedy = r#"give pii a "secret" to hash such keys, or set "keys": false to keep them readable"#;

@@ -103,6 +103,17 @@ impl Masker {
         finding
     }
 
+    /// Whether a key has no personal data besides long numbers that the value labels as ids, and so reveals anyway.
+    #[cold]
+    pub fn has_only_ids(&mut self, key: &[u8], value: Option<&[u8]>) -> bool {
+        let mut rest = Vec::new();
+        for run in key.chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit()) {
+            let id = run[0].is_ascii_digit() && value.is_some_and(|value| self.detector.is_labelled_id(run, value));
+            rest.extend(run.iter().map(|&c| if id { b'1' } else { c })); // no card number starts with 1
+        }
+        self.mask(&rest, None).is_none()
+    }
+
     /// Searches a value. A value that is not JSON is searched as a whole even if there are fields, so it cannot leak.
     #[inline(always)]
     pub fn mask(&mut self, value: &[u8], fields: Option<&mut Scope>) -> Option<Finding> {
