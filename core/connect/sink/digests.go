@@ -2,13 +2,18 @@ package sink
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/wasmill/wasmill/core/record"
 )
 
 // A cluster that runs on a snapshot of its volumes gives used offsets to new records, and may not know that it does. The id
 // of a record therefore includes a digest of its content. Format version 20 had none, and its records keep their ids.
 
-// digests says which records of a partition have Record.Digested. The zero value is none.
+// digests says which records of a partition have a Record.Digest. The zero value is none.
 type digests struct {
 	begun bool
 	from  int64 // the first offset
@@ -41,4 +46,30 @@ func (s *session) checkDigests() error {
 		return errors.New("the format version has risen")
 	}
 	return nil
+}
+
+// digestOf returns a Record.Digest. Its definition must never change.
+func digestOf(r *record.Record) uint64 {
+	digest := xxhash.New()
+	addNumber := func(n int64) {
+		var b [8]byte
+		binary.BigEndian.PutUint64(b[:], uint64(n))
+		_, _ = digest.Write(b[:]) // it never fails
+	}
+	add := func(part []byte) {
+		if part == nil {
+			addNumber(-1)
+			return
+		}
+		addNumber(int64(len(part)))
+		_, _ = digest.Write(part)
+	}
+	addNumber(r.Timestamp)
+	add(r.Key)
+	add(r.Value)
+	for _, h := range r.Headers {
+		add(h.Key)
+		add(h.Value)
+	}
+	return digest.Sum64()
 }

@@ -62,7 +62,10 @@ func (s *session) fill(ctx context.Context) (err error) {
 	}
 	s.nextWeight = 0
 	c.preparation = s.beginPreparation(ctx)
-	next, err := s.source.Scan(ctx, Scan{From: unread[0].from, MaxBytes: int(min(want/2, s.bytesFor(c.room.records))), Wants: unread.contains, Visit: c.visit})
+	next, err := s.source.Scan(ctx, Scan{
+		From: unread[0].from, MaxBytes: int(min(want/2, s.bytesFor(c.room.records))), Wants: unread.contains, Visit: c.visit,
+		Identify: func(stored *record.Record) { c.digest = digestOf(stored) },
+	})
 	c.preparation.Close()
 	c.lease.Release(c.lease.Bytes() - c.weight)
 	s.window.admit(c.entries, c.filtered, next)
@@ -130,6 +133,7 @@ type collector struct {
 	lease       *Lease
 	preparation Preparation
 
+	digest           uint64 // of the record that is visited next
 	entries          []*entry
 	weight, filtered int64
 	err              error // why the scan has ended early
@@ -168,7 +172,9 @@ func (c *collector) visit(offset int64, r *record.Record, failure *Refusal) bool
 	}
 	e := newEntry(c.number, offset, r, prepared)
 	e.refusal, e.withheld, e.lease = refusal, failure != nil, c.lease
-	e.Digested = c.digests.covers(offset)
+	if c.digests.covers(offset) {
+		e.Digest = c.digest
+	}
 	if offset < c.inherited.end {
 		e.InDoubt = c.inherited.at
 	}

@@ -14,7 +14,9 @@ func (r *Runner) Redeliver(ctx context.Context, record *Record) (ofRecord bool, 
 		return false, err
 	}
 	r.shareRate(len(led), total)
-	record.Digested = r.Upgraded()
+	if r.Upgraded() {
+		record.Digest = digestOf(&record.Record)
+	}
 	preparation := r.beginPreparation(ctx)
 	record.Prepared, err = preparation.Prepare(&record.Record)
 	preparation.Close()

@@ -22,10 +22,10 @@ type Record struct {
 	Prepared
 	Partition int32
 	Offset    int64
+	// Digest distinguishes records that have had the same offset. It is 0 if an earlier release may have sent the record.
+	Digest uint64
 	// Accepted is set by a Destination that has stored this record of a request that failed.
 	Accepted bool
-	// Digested says that the record's id must depend on its content. It is false if an earlier release may have sent the record.
-	Digested bool
 	// InDoubt is the last time at which a request with this record may have ended without a known outcome, or zero. A
 	// Destination sets it for its own requests.
 	InDoubt time.Time
@@ -190,6 +190,9 @@ type Scan struct {
 	// Visit gets a record that is valid during the call. It is nil if the view filtered it out, or failed as the refusal
 	// says. If Visit returns false, the scan ends before that record.
 	Visit func(offset int64, r *record.Record, failure *Refusal) bool
+	// Identify, if set, precedes each Visit. It gets the stored record or, behind a view, only its timestamp: the view's
+	// output can change, and anything derived from the stored content would let a receiver guess masked values.
+	Identify func(stored *record.Record)
 }
 
 // Outputs durably writes to the topics of a sink. A *Refusal means that the topic will never accept the record.

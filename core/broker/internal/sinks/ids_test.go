@@ -42,31 +42,55 @@ func (w *world) idOf(value string) (id string) {
 }
 
 func TestAnUnrecognizedSnapshotReusesNoID(t *testing.T) {
+	t.Run("topic", func(t *testing.T) { checkSnapshotIDs(t, "in", 0) })
+	t.Run("view", func(t *testing.T) { checkSnapshotIDs(t, "seen", 1) })
+}
+
+// checkSnapshotIDs gives one offset to two records, whose timestamps differ by laterMS.
+func checkSnapshotIDs(t *testing.T, source string, laterMS int64) {
 	w, snapshot := start(t), t.TempDir()
-	w.put(w.spec())
+	w.view("seen", "in", 1)
+	spec := w.spec()
+	spec.Topic = source
+	w.put(spec)
 	w.respond(http.StatusServiceUnavailable)
-	w.produce("in", "pending")
-	w.idOf("pending")
+	w.produce("in", "k pending")
+	w.idOf("k pending")
 	w.whileStopped(func(dir string) error {
 		const anchor = "anchor.json" // a snapshot keeps its inode
 		return errors.Join(os.CopyFS(snapshot, os.DirFS(dir)),
 			os.Remove(filepath.Join(snapshot, anchor)), os.Link(filepath.Join(dir, anchor), filepath.Join(snapshot, anchor)))
 	})
-	deliver := func(value string) string {
+	deliver := func(value string, delay int64) string {
 		w.respond(http.StatusOK)
 		records := inputs(value)
-		records[0].Timestamp = w.records("in")[0].Timestamp
+		records[0].Timestamp = w.records("in")[0].Timestamp + delay
 		w.write("in", records)
 		w.awaitCounts(api.SinkCounts{Delivered: 2})
 		return w.idOf(value)
 	}
-	lost := deliver("lost")
+	lost := deliver("k lost", 0)
 	w.options.DataDir = snapshot
 	w.whileStopped(func(string) error { return nil })
-	if id := deliver("new"); id == lost {
+	if id := deliver("k new", laterMS); id == lost {
 		t.Errorf("two records have the id %s, so a receiver discards the second", id)
 	}
-	w.idOf("pending")
+	w.idOf("k pending")
+}
+
+func TestAPendingRecordKeepsItsIDWhenItsViewChanges(t *testing.T) {
+	w := start(t)
+	w.view("seen", "in", 1)
+	spec := w.spec()
+	spec.Topic = "seen"
+	w.put(spec)
+	w.respond(http.StatusServiceUnavailable)
+	w.produce("in", "eek")
+	first := w.idOf("ee")
+	w.view("seen", "in", 2)
+	if second := w.idOf("e"); second != first {
+		t.Errorf("the id %s became %s, so a receiver counts the record twice", first, second)
+	}
 }
 
 func TestARecordInFlightKeepsItsIDAcrossAnUpgrade(t *testing.T) {

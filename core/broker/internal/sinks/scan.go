@@ -101,7 +101,7 @@ func (s *scanner) scanBatch(ctx context.Context, batch record.Batch) (more bool,
 		switch {
 		case !wanted(&records[0]):
 		case s.partition.view == nil:
-			if !s.visit(base+int64(records[0].OffsetDelta), &records[0], nil) {
+			if !s.visit(base+int64(records[0].OffsetDelta), &records[0], &records[0], nil) {
 				return false, nil
 			}
 		default:
@@ -117,7 +117,10 @@ func (s *scanner) scanBatch(ctx context.Context, batch record.Batch) (more bool,
 	return true, nil
 }
 
-func (s *scanner) visit(offset int64, r *record.Record, failure *sink.Refusal) bool {
+func (s *scanner) visit(offset int64, identity, r *record.Record, failure *sink.Refusal) bool {
+	if s.Identify != nil {
+		s.Identify(identity)
+	}
 	s.next = offset
 	if !s.Visit(offset, r, failure) {
 		return false
@@ -138,12 +141,14 @@ func (s *scanner) runView(ctx context.Context, base int64, in []record.Record) (
 	if err != nil {
 		return false, fmt.Errorf("view %q cannot run: %s", p.source.name, errcode.From(err).Code)
 	}
+	var identity record.Record
 	for i, verdict := range s.result.Verdicts {
 		var failure *sink.Refusal
 		if out[i] == nil && (verdict.Discarded || verdict.Kind != pipeline.Dropped) {
 			failure = &sink.Refusal{Reason: fmt.Sprintf("%s in view %q rejected or failed on the record", view.StageName(verdict.Stage), p.source.name)}
 		}
-		if !s.visit(base+int64(in[i].OffsetDelta), out[i], failure) {
+		identity.Timestamp = in[i].Timestamp
+		if !s.visit(base+int64(in[i].OffsetDelta), &identity, out[i], failure) {
 			return false, nil
 		}
 	}

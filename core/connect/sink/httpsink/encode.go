@@ -3,7 +3,6 @@ package httpsink
 import (
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -12,11 +11,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/connect/sink"
-	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/hopcount"
 	"github.com/wasmill/wasmill/core/record/recordjson"
 )
@@ -47,37 +43,10 @@ func (d *Destination) appendID(dst []byte, r *sink.Record) []byte {
 		dst = strconv.AppendInt(append(dst, '_'), int64(r.Partition), 10)
 		dst = strconv.AppendInt(append(dst, '_'), r.Offset, 10)
 	}
-	if r.Digested {
-		dst = strconv.AppendUint(append(dst, '_'), digestOf(&r.Record), 16)
+	if r.Digest != 0 {
+		dst = strconv.AppendUint(append(dst, '_'), r.Digest, 16)
 	}
 	return dst
-}
-
-// digestOf distinguishes records that have had the same offset. Behind a view it covers the output, because a digest of the
-// stored record would let the receiver guess masked values. It must never change.
-func digestOf(r *record.Record) uint64 {
-	digest := xxhash.New()
-	addNumber := func(n int64) {
-		var b [8]byte
-		binary.BigEndian.PutUint64(b[:], uint64(n))
-		_, _ = digest.Write(b[:]) // it never fails
-	}
-	add := func(part []byte) {
-		if part == nil {
-			addNumber(-1)
-			return
-		}
-		addNumber(int64(len(part)))
-		_, _ = digest.Write(part)
-	}
-	addNumber(r.Timestamp)
-	add(r.Key)
-	add(r.Value)
-	for _, h := range r.Headers {
-		add(h.Key)
-		add(h.Value)
-	}
-	return digest.Sum64()
 }
 
 func (d *Destination) encode(records []*sink.Record) (message, error) {
