@@ -25,6 +25,7 @@ func aggregate(t *Traits, s settings) {
 	t.Undescribed = !s.hasOnly(append(plain, "distinct", "first", "last", "top_records", "top_groups", "rank_by", "ties",
 		"threshold", "threshold_of", "gap", "max_length", "sliding", "subtotals")...)
 	aggregateFields(t, s)
+	t.IgnoresValues = len(t.Paths) == 0 && !t.UsesWholeValue && s["subtotals"] == nil
 	moves := slices.Clone(t.Value.Moves)
 	for _, member := range []string{"start", "end", "count", "rank", "partial", "cut", "fields", "distinct", "subtotals"} {
 		moves = append(moves, schema.Move{To: []string{member}, Replaces: true})

@@ -25,6 +25,20 @@ import (
 
 const missingDecode = "does not decode.*set decode=true"
 
+func TestACountNeedsNoDecoding(t *testing.T) {
+	t.Parallel()
+	f := start(t)
+	value := f.register("in-value", "amount")
+	f.topic("in", "value.schema.subject=in-value")
+	f.topic("out")
+	f.produce("in", value)
+	aggregate, unique := f.plugin("aggregate"), f.plugin("unique")
+	f.want(f.derivation("in", "out", aggregate(`{}`, false)))
+	f.want(f.derivation("in", "out", aggregate(`{"size":"1m","by":"key"}`, false)))
+	f.want(f.derivation("in", "out", aggregate(`{"size":"1m","fields":["amount"]}`, false)), missingDecode, "not valid JSON")
+	f.want(f.derivation("in", "out", unique(`{"within":"1h"}`, false)))
+}
+
 func TestStagesAreComparedWithSchemas(t *testing.T) {
 	t.Parallel()
 	f := start(t)
