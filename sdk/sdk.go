@@ -20,7 +20,7 @@ import (
 // Files are the guest SDKs (go, c, rust, assemblyscript) and the templates of new projects.
 // Files that end in .tmpl are text/template sources.
 //
-//go:embed go/*.go go/wasmilltest/*.go go/jsonscan/*.go go/timezone/*.go
+//go:embed go/*.go go/wasmilltest/*.go go/jsonscan/*.go go/timezone/*.go go/members/*.go
 //go:embed c/*.h
 //go:embed rust/src
 //go:embed assemblyscript/*.ts assemblyscript/testing.js
@@ -49,7 +49,7 @@ var languages = map[string]language{
 	"go": {
 		map[string]string{
 			"go": "wasmill-sdk", "go/wasmilltest": "wasmill-sdk/wasmilltest", "go/jsonscan": "wasmill-sdk/jsonscan",
-			"go/timezone": "wasmill-sdk/timezone",
+			"go/timezone": "wasmill-sdk/timezone", "go/members": "wasmill-sdk/members",
 		},
 		"main.go", "runs main_test.go natively, and the cases in the module", "Go 1.24 or newer",
 	},

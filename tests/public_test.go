@@ -21,7 +21,7 @@ var serverPackages = strings.Fields(`
 	wasm/abi wasm/compile wasm/engine wasm/javascript wasm/meter wasm/module wasm/module/signature wasm/pipeline
 	wasm/redpanda wasm/state wasm/timezone wasm/store wasm/validate wasm/wasmtest
 
-	plugins sdk sdk/conformance benchmarks/load benchmarks/measure benchmarks/rawlimit
+	plugins sdk sdk/conformance sdk/go/members benchmarks/load benchmarks/measure benchmarks/rawlimit
 	tests/crash tests/harness tests/launch tests/olddata`)
 
 // publicFaults lists the importable packages that are not known, and the known packages that are not importable.

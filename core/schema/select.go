@@ -1,6 +1,9 @@
 package schema
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // maxSelectedBytes is the largest payload of which a Selection converts only a part.
 const maxSelectedBytes = 16 << 10
@@ -35,6 +38,19 @@ func (s *Schema) Select(names []string) *Selection {
 		return f.selection(names, nil)
 	}
 	return nil
+}
+
+// SelectAnyCase is Select for names in any case.
+func (s *Schema) SelectAnyCase(names []string) *Selection {
+	var spelled []string
+	for _, root := range s.format.roots() {
+		for _, m := range root.members() {
+			if slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, m.name) }) {
+				spelled = append(spelled, m.name)
+			}
+		}
+	}
+	return s.Select(spelled)
 }
 
 // Select is Schema.Select. It returns nil if a field is renamed, or may be.

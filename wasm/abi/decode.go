@@ -11,6 +11,7 @@ import (
 // of several are named by no other action.
 type Action struct {
 	Kind      Kind
+	Frame     bool           // Emit: the value of Record is a frame
 	Code      uint16         // Reject
 	Index     int32          // of the input record
 	Count     int32          // Keep: 1 or more
@@ -160,6 +161,9 @@ func (d *decoder) action(a *Action, b []byte) error {
 			err = d.route(a, b)
 		}
 	case Emit:
+		if a.Frame = flags&flagFrame != 0; a.Frame && d.in.Framed && flags&flagInheritValue == 0 && le.Uint32(b[32:]) != null {
+			flags &^= flagFrame
+		}
 		if err = d.flags(kind, flags, emitFlags); err == nil {
 			err = d.emit(a, b)
 		}

@@ -85,6 +85,8 @@ const (
 	ImportRandom    = "random"
 	ImportPrincipal = "principal"
 	ImportTimeZone  = "time_zone"
+
+	ImportDeclareFields = "declare_fields"
 )
 
 // HostFunctions are the functions of ImportModule. What package validate lets a binary import and what
@@ -97,6 +99,7 @@ var HostFunctions = []Function{
 	{Name: ImportRandom, Signature: signature([]ValueType{I32, I32})},
 	{Name: ImportPrincipal, Signature: signature([]ValueType{I32, I32}, I32)},
 	{Name: ImportTimeZone, Signature: signature([]ValueType{I32, I32, I32, I32}, I32)},
+	{Name: ImportDeclareFields, Signature: signature([]ValueType{I32, I32})},
 	{Name: ImportStateGet, Signature: signature([]ValueType{I32, I32, I32, I32}, I32)},
 	{Name: ImportStatePut, Signature: signature([]ValueType{I32, I32, I32, I32, I64})},
 	{Name: ImportStateDelete, Signature: signature([]ValueType{I32, I32})},

@@ -21,6 +21,7 @@ type Input struct {
 	State         State   // of a stateful stage; else nil
 	Tables        Tables  // of a stage that reads lookup tables; else nil
 	Timer         bool    // the only record is a timer, whose key and timestamp are copied whatever the mask says
+	Framed        bool    // the values are frames of declared fields; see sdk/spec/fields-v1.md
 	Times         []int64 // for ExportBulk, the stream time of each record; else nil
 }
 

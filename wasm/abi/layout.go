@@ -93,6 +93,7 @@ const (
 	flagInheritKey
 	flagInheritValue
 	flagInheritHeaders
+	flagFrame // only with Input.Framed
 
 	emitFlags = flagPartition | flagTimestamp | flagInheritKey | flagInheritValue | flagInheritHeaders
 )

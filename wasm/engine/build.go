@@ -166,7 +166,7 @@ func (c *code) trial(ctx context.Context) error {
 		return trialError(err)
 	}
 	defer in.close()
-	if err := in.readFields(); err != nil {
+	if c.info.Declaration, err = in.checkFields(); err != nil {
 		return trialError(err)
 	}
 	c.info.Fields = in.mask

@@ -25,6 +25,8 @@ var hostFunctions = map[string]hostFunction{
 	abi.ImportPrincipal: hostPrincipal,
 	abi.ImportTimeZone:  hostTimeZone,
 
+	abi.ImportDeclareFields: hostDeclareFields,
+
 	abi.ImportStateGet:    hostStateGet,
 	abi.ImportStatePut:    hostStatePut,
 	abi.ImportStateDelete: hostStateDelete,

@@ -26,6 +26,7 @@ type instance struct {
 	process *function
 	bulk    *function // may be nil
 	mask    abi.Mask
+	fields  string    // module.Info.Declaration
 	used    bool      // it has had a batch
 	stack   [2]uint64 // parameters and results, so that calls allocate nothing
 }
@@ -79,7 +80,7 @@ func (c *code) newInstanceInTurn(ctx context.Context, s *sandbox) (in *instance,
 // newInstance makes the memory, the tables and the globals of an instance. No code of the module runs.
 func (c *code) newInstance(s *sandbox) (in *instance, err error) {
 	mem := &memory{limit: uint64(s.limit), take: s.engine.takeMemory, grown: func(delta int64) { s.observer.Memory(s.label, delta) }}
-	in = &instance{memory: mem, sandbox: s, call: newCall(s), mask: abi.AllFields}
+	in = &instance{memory: mem, sandbox: s, call: newCall(s), mask: abi.AllFields, fields: c.info.Declaration}
 	in.ctx = &callContext{context.Background(), in.call}
 	if c.info.ABI == redpanda.Name {
 		in.call.command = newCommand(in.call)
@@ -165,19 +166,7 @@ func (in *instance) configure() error {
 			return in.guestError("init", &RefusedError{Code: code, Log: in.call.lastLine})
 		}
 	}
-	return in.readFields()
-}
-
-func (in *instance) readFields() error {
-	fields := exported(in.mod, abi.ExportFields)
-	if fields == nil || in.call.command != nil {
-		return nil
-	}
-	if err := in.enter(fields, in.stack[:1]); err != nil {
-		return in.guestError("fields", err)
-	}
-	in.mask = abi.Mask(in.stack[0]) & abi.AllFields
-	return nil
+	return in.confirmFields()
 }
 
 // allocate has the module allocate size bytes and returns a view of them, which is void after the next call.

@@ -110,6 +110,7 @@ type call struct {
 	uptime   monotonicClock
 	changed  int // bytes of state that the call has changed
 	lookup   lastLookup
+	declared *string // receives the declaration of fields; nil outside wasmill_fields_v1
 }
 
 const maxStderr = 256 // bytes of call.stderr

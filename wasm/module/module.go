@@ -11,6 +11,7 @@ import "github.com/wasmill/wasmill/wasm/abi"
 type Info struct {
 	ABI            string   // for example "wasmill-v1"
 	Fields         abi.Mask // what it reads; all of them until the module has been compiled and asked
+	Declaration    string   // of its fields, once it has been asked; see sdk/spec/fields-v1.md
 	Exports        []string // functions, in the order of the binary
 	Imports        []string // module.name, in the order of the binary
 	SHA256         [32]byte

@@ -42,6 +42,8 @@ type tombstoneCodec interface {
 type indexingCodec interface {
 	DecodeIndexed(dst, value []byte, known []int32) (_ []byte, index []int32, _ error)
 	EncodeIndexed(made, original []byte, known []int32) (_ []byte, index []int32, _ error)
+	// EncodeWhole is Encode for a value with all its fields, although Decode selects some.
+	EncodeWhole(made, original []byte) ([]byte, error)
 }
 
 // convertingCodec is a Codec whose output has another format than its input. It also encodes the values that the module
@@ -114,19 +116,23 @@ func (d *decoding) close() {
 	}
 }
 
-// decodedCalls is calls for a stage with a Codec. Only the values of one call are decoded at a time.
+// decodes reports whether the module of the current stage gets values from a Codec, or as frames.
+func (r *run) decodes() bool { return r.out.decoding.codec != nil || r.call.Framed }
+
+// decodedCalls is calls for a stage that decodes. Only the values of one call are decoded at a time.
 func (r *run) decodedCalls() error {
 	d := &r.out.decoding
 	if d.indexer != nil {
 		r.out.parses.begin(&r.from)
 	}
 	for a := 0; a < len(r.from.records) && r.aborted == nil; {
-		fault := r.noteAbort(r.decodeFrom(a, math.MaxInt))
+		first := a
+		count, fault := r.decodeCall(first)
 		if r.aborted != nil {
 			break
 		}
-		if a += len(d.records); a > d.first {
-			if err := r.process(d.first, a, false); err != nil {
+		if a += count; count > 0 {
+			if err := r.process(first, a, false); err != nil {
 				return err
 			}
 		}
@@ -138,21 +144,23 @@ func (r *run) decodedCalls() error {
 	return nil
 }
 
+// decodeCall returns the number of records in a call that begins at record a. An error is that of the record after them.
+func (r *run) decodeCall(a int) (int, error) {
+	if r.call.Framed {
+		return r.frameFrom(a)
+	}
+	err := r.noteAbort(r.decodeFrom(a, math.MaxInt))
+	return len(r.out.decoding.records), err
+}
+
 // decodeFrom decodes the records of a call that begins at record a, until the codec has appended maxDecoded bytes. An error is that
 // of the record after them.
 func (r *run) decodeFrom(a, maxDecoded int) error {
 	d := &r.out.decoding
-	d.first, d.records, d.values = a, d.records[:0], d.values[:0]
-	keys := r.keyCodec()
-	d.keyed = d.keyed[:0]
-	size := 0
+	d.begin(a)
+	keys, size := r.keyCodec(), 0
 	for i := a; i < len(r.from.records); i++ {
-		d.records = appendRecord(d.records, &r.from.records[i]) // converting it in place saves a copy
-		rec := &d.records[i-a]
-		err := d.decodeValue(&r.out.parses, i, rec)
-		if err == nil && keys != nil {
-			err = d.decodeKey(keys, rec)
-		}
+		rec, err := r.decodeRecord(i, keys)
 		size += abi.DescriptorSize + abi.RecordSize(rec, r.current.mask|abi.FieldValue)
 		if err != nil || i > a && (size > maxCallBytes || len(d.values) > maxDecoded) {
 			d.records = d.records[:i-a]
@@ -160,6 +168,23 @@ func (r *run) decodeFrom(a, maxDecoded int) error {
 		}
 	}
 	return nil
+}
+
+// begin starts a call at record a.
+func (d *decoding) begin(a int) {
+	d.first, d.records, d.values, d.keyed = a, d.records[:0], d.values[:0], d.keyed[:0]
+}
+
+// decodeRecord appends the stage's record i to the call. keys may be nil.
+func (r *run) decodeRecord(i int, keys keyCodec) (*record.Record, error) {
+	d := &r.out.decoding
+	d.records = appendRecord(d.records, &r.from.records[i]) // converting it in place saves a copy
+	rec := &d.records[i-d.first]
+	err := d.decodeValue(&r.out.parses, i, rec)
+	if err == nil && keys != nil {
+		err = d.decodeKey(keys, rec)
+	}
+	return rec, err
 }
 
 // decodeValue converts the value of the stage's record i, or the key of a tombstone.
@@ -219,6 +244,9 @@ func (d *decoding) decodeKey(keys keyCodec, rec *record.Record) error {
 
 // input returns records [a, b) of r.from as the module gets them.
 func (r *run) input(a, b int) []record.Record {
+	if f := &r.out.framing; r.call.Framed && !r.call.Timer {
+		return f.records[a-f.first : b-f.first]
+	}
 	if d := &r.out.decoding; d.codec != nil && !r.call.Timer {
 		return d.records[a-d.first : b-d.first]
 	}
@@ -281,8 +309,9 @@ func (r *run) encodeKey(i int, made *record.Record) error {
 	return err
 }
 
-// encode replaces the key and value of a record that the module made from record i.
-func (r *run) encode(i int, made *record.Record, routed bool) error {
+// encode replaces the key and value of a record that the module made from record i. whole says that the module got a frame,
+// but has made a value of its own.
+func (r *run) encode(i int, made *record.Record, routed, whole bool) error {
 	d := &r.out.decoding
 	r.shown.restore(i, r.from.records[i].Key, made)
 	if r.narrows() {
@@ -308,7 +337,7 @@ func (r *run) encode(i int, made *record.Record, routed bool) error {
 	}
 	original, plain := r.from.records[i].Value, r.current.plainOutputs
 	// A stage with plain outputs routes an input that it cannot process, which does not have the format of its results.
-	keepsBytes := plain && routed || !plain && !d.converts
+	keepsBytes := !whole && (plain && routed || !plain && !d.converts)
 	if keepsBytes && original != nil && bytes.Equal(made.Value, d.records[i-d.first].Value) {
 		if made.Value = original; d.rewrites(&r.out.parses, &r.from, i, i+1) {
 			return d.rewrite(r, made)
@@ -323,7 +352,7 @@ func (r *run) encode(i int, made *record.Record, routed bool) error {
 	if d.passer != nil && len(d.values) == 0 && d.passer.PassesOutput(original) { // an inherited value may lie in d.values
 		return nil
 	}
-	value, index, err := d.encodeValue(&r.out.parses, i, made.Value, original)
+	value, index, err := d.encodeValue(&r.out.parses, i, made.Value, original, whole)
 	if err != nil {
 		return r.noteAbort(fmt.Errorf("output: %w", err))
 	}
@@ -344,7 +373,11 @@ func (d *decoding) rewrite(r *run, made *record.Record) error {
 }
 
 // encodeValue converts a value that the module made from the stage's record i. The index may be nil.
-func (d *decoding) encodeValue(known *parses, i int, made, original []byte) (value []byte, index []int32, err error) {
+func (d *decoding) encodeValue(known *parses, i int, made, original []byte, whole bool) (value []byte, index []int32, err error) {
+	if selecting, ok := d.codec.(indexingCodec); whole && ok {
+		value, err = selecting.EncodeWhole(made, original)
+		return value, nil, err
+	}
 	if d.indexer != nil {
 		return d.indexer.EncodeIndexed(made, original, known.indexOf(i, original))
 	}

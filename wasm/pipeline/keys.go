@@ -31,7 +31,7 @@ func (k *shownKeys) restore(i int, original []byte, made *record.Record) {
 	if k.records == nil {
 		return
 	}
-	if shown := k.records[i-k.first].Key; len(shown) > 0 && len(made.Key) == len(shown) && &made.Key[0] == &shown[0] {
+	if sameBytes(made.Key, k.records[i-k.first].Key) {
 		made.Key = original
 	}
 }

@@ -22,7 +22,7 @@ func (r *run) check(i int, group []abi.Action) (own *record.Record, why error) {
 				own = r.out.arena.Record(own) // as it may be changed
 			}
 			rec = own
-		} else if err := r.encode(i, rec, a.Topic != ""); err != nil {
+		} else if err := r.encode(i, rec, a.Topic != "", r.call.Framed && !a.Frame); err != nil {
 			return nil, err
 		} else if r.current.keepsKeys && a.Topic == "" && !bytes.Equal(rec.Key, r.from.records[i].Key) {
 			return nil, errKeyChanged

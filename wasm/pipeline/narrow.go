@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/sdk/go/members"
 	"github.com/wasmill/wasmill/wasm/abi"
-	"github.com/wasmill/wasmill/wasm/pipeline/internal/members"
 )
 
 // Adjacent stages with StageSpec.Members share one parse of each JSON value. Their modules get an object with only the
@@ -111,7 +111,7 @@ func (r *run) widen(i int, made *record.Record) error {
 		return nil
 	}
 	original, given := r.from.records[i].Value, n.records[i-n.first].Value
-	if len(made.Value) == len(given) && &made.Value[0] == &given[0] { // inherited
+	if sameBytes(made.Value, given) { // inherited
 		made.Value = original
 		return nil
 	}

@@ -25,10 +25,10 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/sdk/go/members"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/engine"
 	"github.com/wasmill/wasmill/wasm/module"
-	"github.com/wasmill/wasmill/wasm/pipeline/internal/members"
 )
 
 // ErrClosed means that the pipeline was closed; run the version that replaced it.
@@ -175,9 +175,12 @@ type stage struct {
 	routable func(topic string) error
 	newCodec func(context.Context) Codec // may be nil, and may return nil
 	reads    members.Set                 // 0 unless the module gets narrowed values
+	plan     *members.Plan               // nil unless the module declares fields
 	breaker  breaker
 	log      failureLog
 	totals   totals
+
+	hasSchemas bool // see StageSpec.NewCodec
 
 	stateful      bool
 	stateName     string
@@ -229,7 +232,7 @@ func Compile(ctx context.Context, e *engine.Engine, source ModuleSource, spec Sp
 			p.Close()
 			return nil, stageError{i, s.label(), err}
 		}
-		st.index, st.newCodec, st.letterHeaders = i, s.NewCodec, s.LetterHeaders
+		st.index, st.newCodec, st.hasSchemas, st.letterHeaders = i, s.NewCodec, s.NewCodec != nil, s.LetterHeaders
 		if s.NewCodec == nil {
 			st.newCodec = s.OptionalCodec
 		}
@@ -285,6 +288,10 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 	if stateful && in.Place != abi.PlaceDerivation {
 		return nil, ErrStatePlace
 	}
+	plan, err := planOf(m.Info())
+	if err != nil {
+		return nil, err
+	}
 	noLog := in.NoLog || !abi.GrantsLog(s.Capabilities)
 	pool, err := m.Pool(ctx, engine.PoolOptions{
 		Label: s.label(), Config: s.Config, Limits: s.Limits, Topic: in.Topic, Output: in.Output, NoLog: noLog, Trial: in.Trial,
@@ -297,9 +304,9 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 	}
 	return &stage{
 		label: s.label(), pool: pool, mask: pool.Mask(), policy: policy, dead: s.DeadLetterTopic, routable: routeCheck(in, s),
-		breaker: breaker{observer: pool.Observer(), module: s.label()}, log: failureLog{noReasons: noLog}, stateful: stateful,
+		breaker: breaker{observer: pool.Observer(), module: s.label()}, log: failureLog{noReasons: noLog}, stateful: stateful, plan: plan,
 		plainOutputs:  stateful && slices.Contains(m.Info().Exports, abi.ExportPlainOutputs),
-		takesBulk:     stateful && m.Info().ABI == abi.Name && slices.Contains(m.Info().Exports, abi.ExportBulk),
+		takesBulk:     stateful && plan == nil && m.Info().ABI == abi.Name && slices.Contains(m.Info().Exports, abi.ExportBulk),
 		dependsOnCall: abi.DependsOnCall(m.Info().Imports),
 		decodedKeys:   slices.Contains(m.Info().Exports, abi.ExportDecodedKeys),
 		inSourceTime:  s.InSourceTime, timing: s.Timing, closesWindows: s.ClosesWindows,

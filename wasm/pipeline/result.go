@@ -76,6 +76,7 @@ type Result struct {
 
 	decoding  decoding
 	narrowing narrowing
+	framing   framing
 	parses    parses
 }
 

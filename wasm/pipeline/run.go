@@ -138,10 +138,13 @@ func (r *run) calls() error {
 			defer r.out.decoding.close()
 		}
 	}
+	if r.call.Framed = r.current.plan != nil; r.call.Framed {
+		defer r.out.framing.reset(nil, false)
+	}
 	if r.current.stateful {
 		return r.statefulCalls()
 	}
-	if r.out.decoding.codec != nil {
+	if r.decodes() {
 		return r.decodedCalls()
 	}
 	if r.current.reads != 0 {
@@ -270,6 +273,7 @@ func (r *run) apply(a, b int, actions []abi.Action) {
 			n++
 		}
 		switch {
+		case r.call.Framed && !r.unframe(i, actions[:n]):
 		case n == 1 && first.Kind == abi.Keep:
 			next = i + int(first.Count)
 			r.keep(i, next)

@@ -296,7 +296,7 @@ func (r *run) beginCall(st *state.Stage) {
 func (r *run) statefulCall(st *state.Stage) (size int, err error) {
 	before := r.outcome.Failed - r.windows.refused
 	r.beginCall(st)
-	if r.out.decoding.codec != nil && !r.call.Timer {
+	if r.decodes() && !r.call.Timer {
 		err = r.decodedCalls()
 	} else {
 		err = r.process(0, 1, false)

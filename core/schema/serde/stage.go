@@ -41,8 +41,9 @@ type Stage struct {
 	// Since is schema.Path.Since for the stage.
 	Since int64
 	// Members, if set, are the only top-level fields that the module needs; see pipeline.StageSpec.Members. It must be
-	// nil with a Target. Without Paths, the module must not change values.
+	// nil with a Target. With AnyCase, they match in any case, and Paths must be nil.
 	Members []string
+	AnyCase bool
 	// Target is the format of the output.
 	Target Target
 	// KeyHash is set if the module searches keys, and replaces those with personal data by a hash.
@@ -106,6 +107,18 @@ func (c selectingCodec) EncodeIndexed(made, original []byte, known []int32) (val
 	return c.encodeValue(made, original, known)
 }
 
+func (c selectingCodec) EncodeWhole(made, original []byte) ([]byte, error) {
+	return c.Session.Encode(made, original)
+}
+
+// unrenamedSelection is selection for a stage that follows no renamed fields.
+func (c *stageCodec) unrenamedSelection(id int, compiled *schema.Schema) *schema.Selection {
+	if c.AnyCase {
+		return c.selection(id, compiled.SelectAnyCase)
+	}
+	return c.selection(id, compiled.Select)
+}
+
 // selection returns the Selection of the stage's Members in a schema, or nil.
 func (c *stageCodec) selection(id int, of func([]string) *schema.Selection) *schema.Selection {
 	if c.Members == nil {
@@ -125,7 +138,7 @@ func (c *stageCodec) decodeUnrenamed(dst, value []byte, known schema.Index) (tex
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot decode the value: %w", err)
 	}
-	s := c.selection(id, compiled.Select)
+	s := c.unrenamedSelection(id, compiled)
 	text, err = c.decode(func() ([]byte, error) {
 		if index = s.Index(&c.scratch, value, known); index != nil {
 			return s.AppendJSON(&c.scratch, dst, value, index)
@@ -225,9 +238,17 @@ func (c *stageCodec) Encode(made, original []byte) ([]byte, error) {
 
 // encodeValue takes the index of original, if it is known, and may return that of the result.
 func (c *stageCodec) encodeValue(made, original []byte, known schema.Index) (value []byte, index schema.Index, err error) {
-	if !c.follows() || original == nil {
+	if !c.follows() && c.Members == nil || original == nil {
 		value, err = c.Session.Encode(made, original)
 		return value, nil, err
+	}
+	if !c.follows() {
+		compiled, id, err := c.schemaOf(original, "")
+		if err != nil {
+			return nil, nil, err
+		}
+		value, index, err = c.encodeSelected(c.unrenamedSelection(id, compiled), compiled.Encode, made, original, known)
+		return value, index, mismatch(id, err)
 	}
 	renames, id, err := c.renamesOf(original)
 	if err != nil {
@@ -236,16 +257,23 @@ func (c *stageCodec) encodeValue(made, original []byte, known schema.Index) (val
 	if err := c.checkTypes(renames, original, id); err != nil {
 		return nil, nil, err
 	}
-	s := c.selection(id, renames.Select)
-	known = s.Index(&c.scratch, original, known) // nil if original was decoded whole
+	value, index, err = c.encodeSelected(c.selection(id, renames.Select), renames.Encode, made, original, known)
+	return value, index, mismatch(id, err)
+}
+
+type encodeFunc func(w *schema.Scratch, dst, text, original []byte) ([]byte, error)
+
+// encodeSelected uses whole if the original was decoded whole. s may be nil.
+func (c *stageCodec) encodeSelected(s *schema.Selection, whole encodeFunc, made, original []byte, known schema.Index) (value []byte, index schema.Index, err error) {
+	known = s.Index(&c.scratch, original, known)
 	value, err = c.encode(func(dst []byte) (_ []byte, err error) {
 		if known == nil {
-			return renames.Encode(&c.scratch, dst, made, original)
+			return whole(&c.scratch, dst, made, original)
 		}
 		dst, index, err = s.Encode(&c.scratch, dst, made, original, known)
 		return dst, err
 	})
-	return value, index, mismatch(id, err)
+	return value, index, err
 }
 
 func (c *stageCodec) Rewrites(value []byte) bool {

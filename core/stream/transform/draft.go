@@ -6,6 +6,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/engine"
+	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
 // WithDraft returns a loader for which a compiled module is the newest version of name. The metadata does not change.
@@ -38,3 +39,6 @@ func (p *Pipeline) Detach() { p.output = "" }
 
 // StageTraits is pipeline.Pipeline.StageTraits for a trial.
 func (p *Pipeline) StageTraits(i int) (readsValue, plainOutputs bool) { return p.run.StageTraits(i) }
+
+// DeclaredFields is pipeline.Pipeline.DeclaredFields for a trial.
+func (p *Pipeline) DeclaredFields(i int) [][]pipeline.Key { return p.run.DeclaredFields(i) }

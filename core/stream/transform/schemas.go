@@ -48,6 +48,9 @@ func (l *Loader) setCodec(ctx context.Context, spec Spec, all steps, index int, 
 		s.OptionalCodec = l.schemas.PlainCodecs(stage)
 		return
 	}
+	if all[index].Is(builtin.Unknown) && stage.Target == (serde.Target{}) {
+		stage.Members, stage.AnyCase = pipeline.DeclaredMembers(metered(ctx), l.Engine, l.Modules, s.Hash), true
+	}
 	codecs, topic, usual := l.schemas.Codecs(stage), spec.Topic, spec.Topic+"-value"
 	s.NewCodec = func(ctx context.Context) pipeline.Codec {
 		return codecs(ctx, cmp.Or(requirement(l.Image(), topic).Value, usual))

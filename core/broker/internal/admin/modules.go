@@ -102,9 +102,11 @@ func (svc *Modules) PutModule(ctx context.Context, name string, wasm []byte) (m 
 
 // checkSupported refuses a module that the previous release could not load.
 func (svc *Modules) checkSupported(name string, info module.Info) error {
-	if slices.Contains(info.Imports, abi.ImportModule+"."+abi.ImportTimeZone) && !svc.Meta.Image().Upgraded() {
-		return errcode.New(errcode.UnsupportedVersion, "module %q uses time zones, which need format version %d; "+
-			"upgrade all brokers and finalize the upgrade, then retry", name, metadata.KnownVersion)
+	for _, needs := range [][2]string{{abi.ImportTimeZone, "uses time zones"}, {abi.ImportDeclareFields, "has declared fields"}} {
+		if slices.Contains(info.Imports, abi.ImportModule+"."+needs[0]) && !svc.Meta.Image().Upgraded() {
+			return errcode.New(errcode.UnsupportedVersion, "module %q %s, which need format version %d; "+
+				"upgrade all brokers and finalize the upgrade, then retry", name, needs[1], metadata.KnownVersion)
+		}
 	}
 	return nil
 }

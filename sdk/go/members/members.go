@@ -1,4 +1,7 @@
-// Package members finds the top-level members of JSON objects by name.
+// Package members selects members of JSON objects, and writes changes back between the other bytes. A Finder locates top-level
+// members for the built-in plugins. Frames decodes the fields that a module declares, as sdk/spec/fields-v1.md describes.
+//
+// The broker and package wasmilltest share it, so it needs only the standard library. Its names may change.
 package members
 
 import (

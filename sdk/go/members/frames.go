@@ -1,0 +1,110 @@
+package members
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+)
+
+const (
+	maxFrameBytes = 32 << 20
+	maxPlaces     = 1 << 20 // the selected values of one text, and the elements of one array in an output
+	retainedBytes = 2 << 20 // per buffer, after Reset
+)
+
+var le = binary.LittleEndian
+
+var (
+	errNotJSON  = fmt.Errorf("the value is not valid JSON, or nested more than %d deep", maxDepth)
+	errTooLarge = fmt.Errorf("the declared fields have more than %d values or %d bytes", maxPlaces, maxFrameBytes)
+	errNoObject = errors.New("the value is not a JSON object; a stage needs decode=true for a value with a schema")
+)
+
+// place locates a selected value in its text. The places of a text are in its order, so those of the members or elements of
+// place p are p+1, places[p+1].next and so on, until places[p].next.
+type place struct {
+	key, from, to int32 // key is the opening quote of a member's name
+	next          int32
+	at            int32 // in the frame; not set for the members of a typed object
+	node          int16
+	hides         bool // undeclared members lie within it
+}
+
+// source is a text that Frames has read.
+type source struct {
+	text, frame []byte
+	from, to    int // in Frames.places
+	work        int // of all writes; see maxWork
+}
+
+// Frames converts a series of JSON values to frames, and applies changed frames to them. It is not safe for concurrent use.
+type Frames struct {
+	// NonFinite lets the strings "NaN", "Infinity" and "-Infinity" stand for numbers, as in values that had a schema.
+	NonFinite bool
+
+	plan    *Plan
+	sources []source
+	places  []place
+	frames  []byte
+	marks   marks
+	reader  reader
+	writer  writer
+}
+
+// marks tells which fields an object has had.
+type marks struct {
+	last  uint64
+	nodes []uint64 // for each node, the latest object that had it
+}
+
+func (m *marks) newObject() uint64 {
+	m.last++
+	return m.last
+}
+
+// Reset begins a new series, for a plan that may be nil. The earlier frames become invalid.
+func (f *Frames) Reset(plan *Plan) {
+	const placeBytes = 24
+	clear(f.sources)
+	f.plan, f.sources = plan, f.sources[:0]
+	f.places, f.frames = emptied(f.places, placeBytes), emptied(f.frames, 1)
+	f.reader = reader{slots: emptied(f.reader.slots, 1), name: emptied(f.reader.name, 1)}
+	f.writer.reset()
+	if plan != nil && len(f.marks.nodes) < len(plan.nodes) {
+		f.marks.nodes = make([]uint64, len(plan.nodes))
+	}
+}
+
+func emptied[T any](s []T, elementBytes int) []T {
+	if cap(s)*elementBytes > retainedBytes {
+		return nil
+	}
+	return s[:0]
+}
+
+// Read adds a value to the series, unless it fails, and returns its frame. That is nil for a nil text. The text must be smaller
+// than 2 GiB, and stay unchanged until Reset.
+func (f *Frames) Read(text []byte) ([]byte, error) {
+	if text == nil {
+		f.sources = append(f.sources, source{})
+		return nil, nil
+	}
+	r := &f.reader
+	r.Frames, r.text, r.err, r.first, r.start = f, text, nil, len(f.places), len(f.frames)
+	if err := r.read(); err != nil {
+		f.places, f.frames = f.places[:r.first], f.frames[:r.start]
+		return nil, err
+	}
+	frame := f.frames[r.start:len(f.frames):len(f.frames)]
+	f.sources = append(f.sources, source{text: text, frame: frame, from: r.first, to: len(f.places)})
+	return frame, nil
+}
+
+// Write returns value i of the series with the changes in a frame, which is not trusted. The result has at most limit bytes. It
+// is the value itself if same is true, and otherwise valid until the next call.
+func (f *Frames) Write(i int, frame []byte, limit int) (text []byte, same bool, err error) {
+	w := &f.writer
+	w.source = &f.sources[i]
+	w.plan, w.marks, w.nonFinite, w.places = f.plan, &f.marks, f.NonFinite, f.places[w.from:w.to]
+	return w.write(frame, limit)
+}

@@ -1,0 +1,269 @@
+package members
+
+import (
+	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"unicode/utf8"
+)
+
+var (
+	randomKeys    = []string{"a", "b", "c", "d", `\u0061`, `\u00e9\"`}
+	randomScalars = []string{
+		"null", "true", "false", "0", "-0", "7", "-9223372036854775808", "18446744073709551616", "1.50", "0.1", "-2E-7", "1e999",
+		"0.1234567890123456789", `""`, `"x"`, `"\ud83d\ude00\ud800\n\/é"`,
+	}
+)
+
+func pick[T any](r *rand.Rand, all []T) T { return all[r.IntN(len(all))] }
+
+// randomJSON has no repeated members.
+func randomJSON(r *rand.Rand, depth int) string {
+	gap := func() string { return pick(r, []string{"", "", " ", "\n\t"}) }
+	var items []string
+	switch choice := r.IntN(10); {
+	case depth == 0 || depth < 4 && choice < 4:
+		skipped := pick(r, []int{0, 4}) // the spellings of "a"
+		for _, i := range r.Perm(len(randomKeys))[r.IntN(4):] {
+			if i != skipped {
+				items = append(items, gap()+`"`+randomKeys[i]+`"`+gap()+":"+gap()+randomJSON(r, depth+1)+gap())
+			}
+		}
+		return "{" + gap() + strings.Join(items, ",") + "}"
+	case depth < 4 && choice < 6:
+		for range r.IntN(4) {
+			items = append(items, gap()+randomJSON(r, depth+1)+gap())
+		}
+		return "[" + gap() + strings.Join(items, ",") + "]"
+	}
+	return pick(r, randomScalars)
+}
+
+// model applies the same changes to the decoded frame and to the whole parse of a value.
+type model struct{ *rand.Rand }
+
+// change returns both values after some changes. n is the key of the paths that leads to them.
+func (m model) change(n *node, given, whole any) (_, _ any) {
+	switch v := given.(type) {
+	case map[string]any:
+		all := whole.(map[string]any)
+		for _, name := range []string{"a", "b", "c", "d"} {
+			f := n
+			if n.fields != nil {
+				f = n.field([]byte(name), new(int))
+			}
+			_, present := v[name]
+			switch {
+			case f == nil:
+			case m.IntN(8) == 0:
+				delete(v, name)
+				delete(all, name)
+			case present || m.IntN(4) == 0:
+				v[name], all[name] = m.change(f, v[name], all[name])
+			}
+		}
+		return v, all
+	case []any:
+		all := whole.([]any)
+		for i := range v {
+			v[i], all[i] = m.change(n, v[i], all[i])
+		}
+		if m.IntN(2) == 0 && !slices.ContainsFunc(v, func(e any) bool { _, ok := e.(map[string]any); return !ok }) {
+			m.Shuffle(len(v), func(i, j int) { v[i], v[j], all[i], all[j] = v[j], v[i], all[j], all[i] })
+			count := m.IntN(len(v) + 1)
+			return v[:count], all[:count]
+		}
+		return v, all
+	}
+	if m.IntN(3) == 0 {
+		given = pick(m.Rand, []any{nil, true, json.Number("12"), json.Number("2.5"), "\"\x01é", []any{}, []any{"new"}})
+		whole = given
+	}
+	return given, whole
+}
+
+// visible returns the part of a whole parse that the paths select, with numbers in a comparable form.
+func visible(n *node, v any) any {
+	switch v := v.(type) {
+	case map[string]any:
+		part := map[string]any{}
+		for name, member := range v {
+			if f := n.field([]byte(name), new(int)); f != nil {
+				part[name] = visible(f, member)
+			} else if n.fields == nil {
+				part[name] = visible(n, member)
+			}
+		}
+		return part
+	case []any:
+		part := []any{}
+		for _, element := range v {
+			part = append(part, visible(n, element))
+		}
+		return part
+	case json.Number:
+		f, _ := v.Float64()
+		return math.Float64bits(f)
+	}
+	return v
+}
+
+func TestDynamicFramesAgreeWithAWholeParse(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	declarations := []string{`["a"]`, `["a.b","c"]`, `["a.a.a","a.b","b.c","d"]`, `["a","b","c","d"]`}
+	changed := 0
+	for range 4000 {
+		f, text := mustDeclare(t, `{"paths":`+pick(r, declarations)+`}`), []byte(randomJSON(r, 0))
+		frame, err := f.Read(text)
+		if err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
+		whole := parse(t, text)
+		if got, want := visible(&node{}, f.decode(frame)), visible(f.plan.root, whole); !reflect.DeepEqual(got, want) {
+			t.Fatalf("%s: decoded %v, want %v", text, got, want)
+		}
+		given, _ := decodeDynamic(frame, true)
+		if _, same, err := f.Write(0, encodeDynamic(nil, given), 1<<20); !same {
+			t.Fatalf("%s: changed without a change: %v", text, err)
+		}
+		given, whole = model{r}.change(f.plan.root, given, whole)
+		result, same, err := f.Write(0, encodeDynamic(nil, given), 1<<20)
+		if err != nil && strings.Contains(err.Error(), "without their origin") { // scalars of a mixed array have changed places
+			continue
+		}
+		if err != nil || !reflect.DeepEqual(parse(t, result), whole) { // numbers have their spelling
+			t.Fatalf("%s: result %s, %v; want %s", text, result, err, marshal(t, whole))
+		}
+		if !same {
+			changed++
+		}
+	}
+	if changed < 2000 {
+		t.Errorf("only %d values changed", changed)
+	}
+}
+
+// checkUntrusted requires that no text and no frame cause a panic or invalid JSON.
+func checkUntrusted(t *testing.T, declaration string, text, made []byte) {
+	f := mustDeclare(t, declaration)
+	_, err := f.Read(text)
+	if err == nil && text != nil && !json.Valid(text) || errors.Is(err, errNotJSON) && json.Valid(text) && len(text) < 2*maxDepth {
+		t.Fatalf("%s: %q: %v", declaration, text, err)
+	}
+	if err != nil {
+		return
+	}
+	if result, _, err := f.Write(0, made, 1<<16); err == nil && (!json.Valid(result) || utf8.Valid(text) && !utf8.Valid(result)) {
+		t.Fatalf("%s: %q with %x gives %q", declaration, text, made, result)
+	}
+}
+
+func FuzzFrames(f *testing.F) {
+	vectors := loadVectors(f)
+	for i, v := range vectors {
+		output, _ := hex.DecodeString(v.Output)
+		f.Add(uint(i), []byte(v.Value), output)
+	}
+	f.Fuzz(func(t *testing.T, i uint, text, made []byte) {
+		checkUntrusted(t, string(vectors[i%uint(len(vectors))].Declaration), text, made)
+	})
+}
+
+func TestDamagedTextsAndFrames(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 4))
+	damaged := func(b []byte, alphabet string) []byte {
+		b = bytes.Clone(b)
+		for range min(1+r.IntN(3), len(b)) {
+			b[r.IntN(len(b))] = alphabet[r.IntN(len(alphabet))]
+		}
+		return b[:len(b)-r.IntN(len(b)+1)*(r.IntN(8)/7)]
+	}
+	for _, v := range loadVectors(t) {
+		output, _ := hex.DecodeString(v.Output)
+		for range 150 {
+			made := damaged(output, "\x00\x01\x02\x03\x05\x06\x07\x08\x10\x18\"\xff")
+			checkUntrusted(t, string(v.Declaration), damaged([]byte(v.Value), "{}[]\",:\\ 0.-enu\xff"), output)
+			checkUntrusted(t, string(v.Declaration), []byte(v.Value), made)
+			checkUntrusted(t, string(v.Declaration), nil, made)
+		}
+	}
+}
+
+func TestSmallFramesCannotCauseMuchWork(t *testing.T) {
+	const levels, count = 30, 4
+	nested := mustDeclare(t, `{"fields":[{"name":"a",`+strings.Repeat(`"type":"array","of":{`, levels)+`"type":"bool"`+strings.Repeat("}", levels+1)+`]}`)
+	overlapping := bytes.Repeat(le.AppendUint64(nil, count<<32), count)
+	if _, err := nested.Read([]byte(`{}`)); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := nested.Write(0, overlapping, math.MaxInt); !errors.Is(err, errFrame) {
+		t.Errorf("overlapping ranges: %v", err)
+	}
+
+	f := mustDeclare(t, `{"paths":["a.b"]}`)
+	if _, err := f.Read([]byte(`{"a":[{"b":"` + strings.Repeat("x", 1<<20) + `"}]}`)); err != nil {
+		t.Fatal(err)
+	}
+	repeated := encodeDynamic(nil, map[string]any{"a": slices.Repeat([]any{map[string]any{originKey: uint32(3)}}, 1000)})
+	if _, _, err := f.Write(0, repeated, math.MaxInt); !errors.Is(err, errWork) {
+		t.Errorf("a repeated origin: %v", err)
+	}
+}
+
+func TestLimitsOfValues(t *testing.T) {
+	f := mustDeclare(t, `{"paths":["a"]}`)
+	if _, err := f.Read([]byte(`{"a":[` + strings.Repeat("0,", maxPlaces) + `0]}`)); !errors.Is(err, errTooLarge) {
+		t.Errorf("many values: %v", err)
+	}
+	if _, err := f.Read([]byte(`{"a":` + strings.Repeat("[", 1<<20))); !errors.Is(err, errNotJSON) {
+		t.Errorf("deep nesting: %v", err)
+	}
+	if _, err := f.Read([]byte(`{}`)); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := f.Write(0, f.encode(map[string]any{"a": "0123456789"}), 17); err == nil {
+		t.Error("18 bytes fit in 17")
+	}
+}
+
+func TestManyMembersInAnotherOrder(t *testing.T) {
+	all := map[string]any{}
+	var text []string
+	for i := range 100 {
+		all[strconv.Itoa(i)], text = true, append(text, `"`+strconv.Itoa(i)+`":true`)
+	}
+	f := mustDeclare(t, `{"paths":["a"]}`)
+	if _, err := f.Read([]byte(`{"a":{` + strings.Join(text, ",") + `}}`)); err != nil {
+		t.Fatal(err)
+	}
+	maps.DeleteFunc(all, func(name string, _ any) bool { return name == "50" })
+	got, _, err := f.Write(0, f.encode(map[string]any{"a": all}), 1<<20)
+	if want := `{"a":{` + strings.Join(slices.Delete(text, 50, 51), ",") + `}}`; string(got) != want {
+		t.Errorf("got %s, %v", got, err)
+	}
+}
+
+func TestFloatsConvertAsInEncodingJSON(t *testing.T) {
+	r := rand.New(rand.NewPCG(5, 6))
+	for range 50_000 {
+		text := strconv.FormatFloat(r.NormFloat64()*math.Pow10(r.IntN(16)-4), 'f', r.IntN(12), 64)
+		want, _ := strconv.ParseFloat(text, 64)
+		if got, end := shortFloat([]byte(text), 0); end != invalid && math.Float64bits(got) != math.Float64bits(want) {
+			t.Fatalf("%s is read as %v", text, got)
+		}
+		for _, v := range []float64{want, r.NormFloat64() * math.Pow10(r.IntN(60)-30)} {
+			if got, want := appendFloat(nil, v, 64), marshal(t, v); !bytes.Equal(got, want) {
+				t.Fatalf("%s is written as %s", want, got)
+			}
+		}
+	}
+}

@@ -1,0 +1,263 @@
+package members
+
+import (
+	"bytes"
+	"math"
+	"strconv"
+)
+
+// writeDynamic validates the whole frame first, so the other functions of this file need no checks of bounds.
+func (w *writer) writeDynamic(root *node) {
+	switch {
+	case at(w.made, 0) != tagObject || w.validate(0, 0) > len(w.made):
+		w.fail(errFrame)
+	case w.text == nil:
+		w.freshValue(root, 0)
+	default:
+		w.changeValue(root, 0, 0)
+	}
+}
+
+// validate returns the offset after the value at an offset of the module's frame, or one beyond the frame.
+func (w *writer) validate(i, depth int) int {
+	tag := at(w.made, i)
+	if i >= len(w.made) || tag > tagObject || i+headBytes[tag] > len(w.made) {
+		return invalid
+	}
+	if tag < tagArray {
+		return min(scalarEnd(w.made, i), invalid)
+	}
+	count, items := itemsOf(w.made, i)
+	if count > maxPlaces || count > 0 && depth >= maxDepth || tag == tagObject && int(le.Uint32(w.made[i+1:])) > len(w.places) {
+		return invalid
+	}
+	for i = items; count > 0 && i <= len(w.made); count-- {
+		if tag == tagObject {
+			if i+8 > len(w.made) || int(le.Uint32(w.made[i:])) >= len(w.plan.nodes) {
+				return invalid
+			}
+			i = valueOf(w.made, i)
+		}
+		i = w.validate(i, depth+1)
+	}
+	return i
+}
+
+// headBytes is the size of a value without its bytes or items.
+var headBytes = [...]int{tagNull: 1, tagFalse: 1, tagTrue: 1, tagInt: 9, tagFloat: 9, tagString: 5, tagText: 5, tagArray: 5, tagObject: 9}
+
+func scalarEnd(frame []byte, i int) int {
+	if frame[i] >= tagString {
+		return i + 5 + int(le.Uint32(frame[i+1:]))
+	}
+	return i + headBytes[frame[i]]
+}
+
+// itemsOf returns the number of members or elements of the value at i, and the offset of the first.
+func itemsOf(frame []byte, i int) (count, first int) {
+	first = i + headBytes[frame[i]]
+	return int(le.Uint32(frame[first-4:])), first
+}
+
+// valueOf returns the offset of the value of the member at i.
+func valueOf(frame []byte, i int) int { return i + 8 + int(le.Uint32(frame[i+4:])) }
+
+// nameAt returns the name of the member at i.
+func (w *writer) nameAt(frame []byte, i int) []byte {
+	if id := le.Uint32(frame[i:]); id != 0 {
+		return w.plan.nodes[id].text
+	}
+	return frame[i+8 : valueOf(frame, i)]
+}
+
+// skip returns the offset after the value at i. A frame is passed once for each of at most maxDepth levels.
+func skip(frame []byte, i int) int {
+	tag := frame[i]
+	if tag < tagArray {
+		return scalarEnd(frame, i)
+	}
+	count, i := itemsOf(frame, i)
+	for range count {
+		if tag == tagObject {
+			i = valueOf(frame, i)
+		}
+		i = skip(frame, i)
+	}
+	return i
+}
+
+// originAt returns item.from for the value at an offset of the module's frame.
+func (w *writer) originAt(made int) int32 {
+	if w.made[made] != tagObject || le.Uint32(w.made[made+1:]) == 0 {
+		return isUnknown
+	}
+	p := int32(le.Uint32(w.made[made+1:]) - 1)
+	if w.text[w.places[p].from] != '{' {
+		w.fail(errFrame)
+		return isUnknown
+	}
+	return p
+}
+
+// changeValue applies the value at an offset of the module's frame to place p. n is the last key of a path on the way to it.
+func (w *writer) changeValue(n *node, p int32, made int) {
+	given := int(w.places[p].at)
+	switch tag := w.made[made]; {
+	case tag == tagObject && w.frame[given] == tagObject && (w.originAt(made) < 0 || w.originAt(made) == p):
+		w.changeMembers(n, p, made)
+	case tag == tagArray && w.frame[given] == tagArray:
+		first := len(w.items)
+		count, at := itemsOf(w.made, made)
+		for range count {
+			w.items, at = append(w.items, item{int32(at), w.originAt(at)}), skip(w.made, at)
+		}
+		w.writeItems((*dynamicWriter)(w), n, p, first)
+	case tag >= tagArray || w.frame[given] >= tagArray || !w.sameScalar(p, made):
+		w.cut(p)
+		w.freshValue(n, made)
+	}
+}
+
+func (w *writer) sameScalar(p int32, made int) bool {
+	given := int(w.places[p].at)
+	old, now := w.frame[given:scalarEnd(w.frame, given)], w.made[made:scalarEnd(w.made, made)]
+	switch {
+	case old[0] == now[0]:
+		return bytes.Equal(old, now)
+	case now[0] == tagText:
+		return bytes.Equal(now[5:], w.text[w.places[p].from:w.places[p].to])
+	case now[0] == tagInt && old[0] == tagFloat:
+		v, f := int64(le.Uint64(now[1:])), numberAt(old)
+		return f == float64(v) && f < 1<<63 && int64(f) == v
+	case now[0] == tagFloat && (old[0] == tagInt || old[0] == tagText):
+		return numberAt(old) == numberAt(now)
+	}
+	return false
+}
+
+// numberAt returns the float64 nearest to a number at the start of b, or 0.
+func numberAt(b []byte) float64 {
+	switch b[0] {
+	case tagInt:
+		return float64(int64(le.Uint64(b[1:])))
+	case tagFloat:
+		return math.Float64frombits(le.Uint64(b[1:]))
+	}
+	v, _ := strconv.ParseFloat(string(b[5:scalarEnd(b, 0)]), 64) // infinity if it is too large
+	return v
+}
+
+func (w *writer) changeMembers(n *node, p int32, made int) {
+	first := len(w.entries)
+	count, at := itemsOf(w.made, made)
+	for range count {
+		value := valueOf(w.made, at)
+		w.entries, at = append(w.entries, entry{name: w.nameAt(w.made, at), at: value}), skip(w.made, value)
+	}
+	w.merge(n, p, first,
+		func(child int32, at int) { w.changeValue(w.plan.nodes[w.places[child].node], child, at) },
+		func(name []byte, at int) { w.freshValue(w.declared(n, name), at) })
+}
+
+// declared returns the key for a member below n, and fails if no path has it.
+func (w *writer) declared(n *node, name []byte) *node {
+	if n.fields == nil {
+		return n
+	}
+	if f := n.field(name, new(int)); f != nil {
+		return f
+	}
+	w.fail((&node{path: joinPath(n.path, string(name))}).errorf("it is not declared; add it to the module's paths"))
+	return n
+}
+
+// freshValue writes a value that the text does not have in this place.
+func (w *writer) freshValue(n *node, made int) {
+	switch b := w.made[made:]; b[0] {
+	case tagNull:
+		w.out = append(w.out, "null"...)
+	case tagFalse, tagTrue:
+		w.out = strconv.AppendBool(w.out, b[0] == tagTrue)
+	case tagInt:
+		w.out = strconv.AppendInt(w.out, int64(le.Uint64(b[1:])), 10)
+	case tagFloat:
+		w.float(n, numberAt(b), 64)
+	case tagString:
+		w.quote(n, b[5:scalarEnd(b, 0)])
+	case tagText:
+		w.json(n, b[5:scalarEnd(b, 0)])
+	default:
+		if p := w.originAt(made); p >= 0 {
+			w.insert(p, func() { w.changeMembers(w.plan.nodes[w.places[p].node], p, made) })
+		} else {
+			w.freshItems(n, made)
+		}
+	}
+}
+
+func (w *writer) freshItems(n *node, made int) {
+	isObject, brackets := w.made[made] == tagObject, "[]"
+	if isObject {
+		brackets = "{}"
+	}
+	w.out = append(w.out, brackets[0])
+	for count, at := itemsOf(w.made, made); count > 0 && w.ok(); count, at = count-1, skip(w.made, at) {
+		f := n
+		if w.separate(); isObject {
+			name := w.nameAt(w.made, at)
+			w.member(n, name)
+			f, at = w.declared(n, name), valueOf(w.made, at)
+		}
+		w.freshValue(f, at)
+	}
+	w.out = append(w.out, brackets[1])
+}
+
+// dynamicWriter is the arrayWriter of dynamic frames.
+type dynamicWriter writer
+
+func (d *dynamicWriter) changeElement(_ *node, p int32, at int) {
+	(*writer)(d).changeValue(d.plan.nodes[d.places[p].node], p, at)
+}
+
+func (d *dynamicWriter) freshElement(n *node, at int) { (*writer)(d).freshValue(n, at) }
+
+func (d *dynamicWriter) digests(sums []uint64, n *node, frame []byte, at int) {
+	w := (*writer)(d)
+	if frame[at] != tagObject {
+		digest, _ := w.digestValue(frame, at)
+		sums[len(n.fields)] += digest
+		return
+	}
+	count, at := itemsOf(frame, at)
+	for next := 0; count > 0; count-- {
+		name, value := w.nameAt(frame, at), valueOf(frame, at)
+		digest, end := w.digestValue(frame, value)
+		column := len(sums) - 1
+		if frame[value] != tagFalse && frame[value] != tagTrue && n.field(name, &next) != nil {
+			column = next - 1
+		}
+		sums[column], at = sums[column]+mix(digest+digestOf(name)), end
+	}
+}
+
+// digestValue also returns the offset after the value.
+func (w *writer) digestValue(frame []byte, at int) (sum uint64, end int) {
+	tag := frame[at]
+	switch {
+	case tag == tagInt || tag == tagFloat || tag == tagText:
+		return mix(math.Float64bits(numberAt(frame[at:]))), scalarEnd(frame, at)
+	case tag < tagArray:
+		return digestOf(frame[at:scalarEnd(frame, at)]), scalarEnd(frame, at)
+	}
+	count, at := itemsOf(frame, at)
+	for range count {
+		var position, digest uint64 // the order of members does not matter
+		if position = sum; tag == tagObject {
+			position, at = digestOf(w.nameAt(frame, at)), valueOf(frame, at)
+		}
+		digest, at = w.digestValue(frame, at)
+		sum += mix(position + digest)
+	}
+	return mix(sum + uint64(tag)), at
+}

@@ -1,0 +1,152 @@
+package pipeline
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/sdk/go/members"
+	"github.com/wasmill/wasmill/wasm/abi"
+	"github.com/wasmill/wasmill/wasm/engine"
+	"github.com/wasmill/wasmill/wasm/module"
+)
+
+// A module that declares fields gets frames in place of JSON values; see sdk/spec/fields-v1.md. They are made after the stage's
+// Codec has decoded a value, and applied before it encodes one.
+
+// planOf returns nil for a module that declares no fields.
+func planOf(info module.Info) (*members.Plan, error) {
+	if info.Declaration == "" {
+		return nil, nil
+	}
+	return members.Declare(info.Declaration)
+}
+
+// DeclaredMembers returns the top-level members to which a Codec may limit the values for the module with this hash. They match in
+// any case. It returns nil if the module needs whole values, or cannot be loaded, which Compile reports.
+func DeclaredMembers(ctx context.Context, e *engine.Engine, source ModuleSource, hash string) (names []string) {
+	info, _ := ModuleInfo(ctx, e, source, hash)
+	plan, _ := planOf(info)
+	if plan == nil || slices.Contains(info.Exports, abi.ExportPlainOutputs) {
+		return nil
+	}
+	for _, keys := range plan.Paths() {
+		names = append(names, keys[0].Name)
+	}
+	return slices.Compact(names)
+}
+
+// framing is the state of a stage whose module declares fields.
+type framing struct {
+	frames  members.Frames
+	first   int             // index in run.from of records[0]
+	records []record.Record // the input of the current call
+}
+
+// reset starts a call. plan is nil after the last one.
+func (f *framing) reset(plan *members.Plan, hadSchema bool) {
+	f.frames.Reset(plan)
+	f.frames.NonFinite = hadSchema
+	clear(f.records)
+	f.records = f.records[:0]
+}
+
+// frameFrom is decodeCall for a module that declares fields. Both the values and their frames count toward the size of a call.
+func (r *run) frameFrom(a int) (int, error) {
+	f, d := &r.out.framing, &r.out.decoding
+	f.first = a
+	f.reset(r.current.plan, r.current.hasSchemas)
+	d.begin(a)
+	keys, size := r.keyCodec(), 0
+	for i := a; i < len(r.from.records) && size < maxCallBytes; i++ {
+		rec := &r.from.records[i]
+		var err error
+		if d.codec != nil {
+			if rec, err = r.decodeRecord(i, keys); err != nil {
+				return i - a, r.noteAbort(err)
+			}
+		}
+		frame, err := f.frames.Read(rec.Value)
+		if err != nil {
+			return i - a, err
+		}
+		size += abi.DescriptorSize + abi.RecordSize(rec, r.current.mask) + len(frame)
+		f.records = appendRecord(f.records, rec)
+		f.records[i-a].Value = frame
+	}
+	return len(f.records), nil
+}
+
+// unframe replaces the frames in the actions on record i with JSON, or fails the record and returns false. Afterward,
+// abi.Action.Frame is false only for a value that the module has made itself.
+func (r *run) unframe(i int, group []abi.Action) bool {
+	f := &r.out.framing
+	if r.call.Timer {
+		f.first = i
+		f.reset(r.current.plan, false) // its outputs stay JSON
+		_, _ = f.frames.Read(nil)      // it does not fail
+		f.records = appendRecord(f.records, &r.from.records[i])
+	}
+	given := &f.records[i-f.first]
+	mayKeep := !slices.ContainsFunc(group, func(a abi.Action) bool { return a.Kind == abi.Keep })
+	for k := range group {
+		a := &group[k]
+		if a.Record == nil {
+			continue
+		}
+		same, err := r.applyFrame(i, a)
+		if err != nil {
+			r.failBy(i, cause{outcome: OutcomeFailed, message: r.current.pool.MaskSecrets("output: " + err.Error())}, true)
+			return false
+		}
+		if a.Topic == "" {
+			if mayKeep && same && differsOnlyInValue(a.Record, given) {
+				*a = abi.Action{Kind: abi.Keep, Index: a.Index, Count: 1, Partition: abi.ByKey}
+			}
+			mayKeep = false // a kept record precedes the emitted ones
+		}
+	}
+	return true
+}
+
+// applyFrame reports whether the value of an action on record i is unchanged.
+func (r *run) applyFrame(i int, a *abi.Action) (same bool, err error) {
+	f, made := &r.out.framing, a.Record
+	var text []byte
+	if a.Frame {
+		text, same, err = f.frames.Write(i-f.first, made.Value, maxValueBytes)
+	} else {
+		same = sameBytes(made.Value, f.records[i-f.first].Value) // inherited
+	}
+	switch {
+	case same:
+		made.Value, a.Frame = r.jsonOf(i), true
+	case a.Frame && err == nil:
+		made.Value, err = r.keepEncoded(text)
+	}
+	return same, err
+}
+
+var maxValueBytes = abi.DefaultLimits().MaxRecordBytes
+
+func differsOnlyInValue(a, b *record.Record) bool {
+	equal := func(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }
+	return equal(a.Key, b.Key) && a.Timestamp == b.Timestamp &&
+		slices.EqualFunc(a.Headers, b.Headers, func(a, b record.RecordHeader) bool { return equal(a.Key, b.Key) && equal(a.Value, b.Value) })
+}
+
+// jsonOf returns the value from which the frame of record i was made.
+func (r *run) jsonOf(i int) []byte {
+	d := &r.out.decoding
+	switch {
+	case d.codec == nil:
+		return r.from.records[i].Value
+	case r.current.plainOutputs: // it stays JSON, and the next call reuses its memory
+		return r.out.arena.Copy(d.records[i-d.first].Value)
+	}
+	return d.records[i-d.first].Value
+}
+
+// sameBytes reports whether two slices are the same memory, and not empty.
+func sameBytes(a, b []byte) bool { return len(a) == len(b) && len(a) > 0 && &a[0] == &b[0] }
