@@ -22,6 +22,9 @@ func alloc(n uint32) unsafe.Pointer {
 //go:wasmexport wasmill_fields_v1
 func fields() uint32 {
 	instance.setUp(registered)
+	if d := registered.declaration; d != nil {
+		d.announce(d.text)
+	}
 	return uint32(instance.fields())
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-var errNoTransform = errors.New("wasmill: the module registers no transform: call wasmill.Register in an init function")
+var errNoTransform = errors.New("wasmill: the module registers no transform: call wasmill.Each or wasmill.Register in an init function")
 
 // guest runs a transform over batches. It lives as long as the instance and owns every
 // buffer that is reused from call to call.
@@ -28,6 +28,9 @@ func (g *guest) setUp(t Transform) {
 func (g *guest) fields() Fields {
 	if g.transform.Fields == 0 {
 		return AllFields
+	}
+	if g.transform.declaration != nil {
+		return g.transform.Fields&AllFields | FieldValue
 	}
 	return g.transform.Fields & AllFields
 }
@@ -79,11 +82,18 @@ func (g *guest) run(in []byte, base uint32) error {
 	if g.transform.Batch != nil {
 		return g.transform.Batch(b)
 	}
-	handle := g.transform.Record
+	handle, typed := g.transform.Record, g.transform.declaration != nil
 	for i := range b.Len() {
 		b.record.point(i, b.descriptor(i))
 		b.output.begin()
-		handle(&b.record, &b.output)
+		switch r := &b.record; {
+		case !typed || r.d.valueLen != nullLength || r.IsTimer():
+			handle(r, &b.output)
+		case g.transform.Tombstone != nil:
+			g.transform.Tombstone(r, &b.output)
+		default:
+			b.output.Keep()
+		}
 	}
 	return nil
 }

@@ -22,6 +22,11 @@ func importRandom(buf unsafe.Pointer, size uint32)
 //go:wasmimport wasmill_v1 principal
 func importPrincipal(buf unsafe.Pointer, size uint32) int32
 
+//go:wasmimport wasmill_v1 declare_fields
+func importDeclareFields(text string)
+
+func hostDeclareFields(text string) { importDeclareFields(text) }
+
 func hostLog(level int32, message string) { importLog(level, message) }
 
 func hostNow() int64 { return importNow() }

@@ -57,6 +57,7 @@ const (
 	flagInheritKey
 	flagInheritValue
 	flagInheritHeaders
+	flagFrame
 )
 
 type action struct {

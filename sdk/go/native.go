@@ -51,6 +51,14 @@ func NewInstance(t Transform, host Host) *Instance {
 // Fields is what wasmill_fields_v1 returns.
 func (i *Instance) Fields() Fields { return i.guest.fields() }
 
+// Declaration is what a typed transform passes to declare_fields. It is empty for any other.
+func (i *Instance) Declaration() string {
+	if d := i.guest.transform.declaration; d != nil {
+		return d.text
+	}
+	return ""
+}
+
 // Init runs the transform's Init, as wasmill_init_v1 does.
 func (i *Instance) Init(config []byte) error {
 	defer enter(i.host)()
@@ -70,6 +78,9 @@ func (i *Instance) Process(input []byte, address uint32) uint64 {
 func (i *Instance) Memory(address, n uint32) ([]byte, bool) {
 	return i.guest.space.view(address, n)
 }
+
+// hostDeclareFields is never called: a native host asks Instance.Declaration.
+func hostDeclareFields(string) {}
 
 func hostLog(level int32, message string) {
 	if calling.host.Log != nil {

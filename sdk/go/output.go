@@ -42,6 +42,9 @@ func (o *Output) Keep() {
 		return
 	}
 	o.kept = true
+	if o.record.binding != nil {
+		o.record.applyFields()
+	}
 	if o.record.changed == 0 {
 		o.add(actionKeep)
 		return
@@ -103,6 +106,9 @@ func (o *Output) route() *action {
 	if o.rejected {
 		return nil
 	}
+	if o.record.binding != nil {
+		o.record.applyFields()
+	}
 	if o.record.changed == 0 {
 		return o.add(actionRoute)
 	}
@@ -152,6 +158,9 @@ func (o *Output) changed() *action {
 	if r.changed&FieldValue != 0 {
 		a.flags &^= flagInheritValue
 		a.valuePtr, a.valueLen = o.bytes(r.value)
+		if r.framed {
+			a.flags |= flagFrame
+		}
 	}
 	if r.changed&FieldHeaders != 0 {
 		a.flags &^= flagInheritHeaders

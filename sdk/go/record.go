@@ -15,10 +15,13 @@ type Record struct {
 	value     []byte
 	headers   []Header // holds the record's headers once FieldHeaders is in changed
 	timestamp int64
+
+	binding *binding // nil unless a typed handler has the record
+	framed  bool     // value is a frame
 }
 
 func (r *Record) point(index int, d *descriptor) {
-	r.index, r.d, r.changed = index, d, 0
+	r.index, r.d, r.changed, r.binding = index, d, 0, nil
 }
 
 // Index is the record's place in the batch, counted from zero.
@@ -37,6 +40,9 @@ func (r *Record) Key() []byte {
 
 // Value is the record's value, nil when it is null.
 func (r *Record) Value() []byte {
+	if r.binding != nil {
+		panic("wasmill: a typed transform gets the declared fields instead of the value")
+	}
 	if r.changed&FieldValue != 0 {
 		return r.value
 	}
@@ -99,7 +105,9 @@ func (r *Record) SetKey(key []byte) { r.key, r.changed = key, r.changed|FieldKey
 
 // SetValue gives the record another value; nil makes it null. The slice must stay unchanged
 // until the record is kept or routed, and may be reused after that.
-func (r *Record) SetValue(value []byte) { r.value, r.changed = value, r.changed|FieldValue }
+func (r *Record) SetValue(value []byte) {
+	r.value, r.changed, r.framed = value, r.changed|FieldValue, false
+}
 
 // SetTimestamp gives the record another time, in milliseconds since 1970.
 func (r *Record) SetTimestamp(ms int64) { r.timestamp, r.changed = ms, r.changed|FieldTimestamp }

@@ -8,22 +8,20 @@
 //
 //	import wasmill "github.com/wasmill/wasmill/sdk/go"
 //
+//	type Order struct {
+//		Customer struct{ Email string } `json:"customer"`
+//	}
+//
 //	func init() {
-//		wasmill.Register(wasmill.Transform{
-//			Fields: wasmill.FieldValue,
-//			Record: func(r *wasmill.Record, out *wasmill.Output) {
-//				if len(r.Value()) == 0 {
-//					out.Reject(1, "the value is empty")
-//					return
-//				}
-//				out.Keep()
-//			},
+//		wasmill.Each(func(o *Order, out *wasmill.Output) {
+//			o.Customer.Email = "***"
+//			out.Keep()
 //		})
 //	}
 //
 //	func main() {}
 //
-// It is built with the standard toolchain:
+// Register takes a transform that reads values as bytes. Either is built with the standard toolchain:
 //
 //	GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared -ldflags='-s -w' -o name.wasm .
 //
@@ -89,6 +87,11 @@ type Transform struct {
 	// Batch is called once per batch, for transforms that look at several records at once.
 	// An error fails the whole call, as a panic does.
 	Batch func(b *Batch) error
+
+	// Tombstone is called for the records without a value, if the transform comes from Typed. By default they are kept.
+	Tombstone func(r *Record, out *Output)
+
+	declaration *declared // nil unless the transform comes from Typed
 }
 
 // registered is the module's transform, set by Register from an init function.

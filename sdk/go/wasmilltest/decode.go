@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	wasmill "github.com/wasmill/wasmill/sdk/go"
+	"github.com/wasmill/wasmill/sdk/go/members"
 )
 
 // callFailed is what a transform failed a call with. Every other error of decode is a
@@ -17,6 +18,7 @@ type decoder struct {
 	view    func(address, n uint32) ([]byte, bool) // the guest's memory
 	call    call
 	records []Record
+	frames  *members.Frames // nil unless the transform is typed
 	err     error
 }
 
@@ -82,6 +84,9 @@ func (d *decoder) action(raw []byte, index int) Action {
 	a := Action{Kind: Kind(raw[0]), Index: index, Topic: d.call.topic, Partition: -1, Record: d.records[index]}
 	flags := raw[1]
 	allowed := [...]byte{Keep: 0, Route: flagPartition, Emit: 31, Reject: 0}
+	if d.frames != nil {
+		allowed[Emit] |= flagFrame
+	}
 	if a.Kind < Keep || a.Kind > Reject || flags&^allowed[a.Kind] != 0 {
 		d.fail("kind %d with flags %d", a.Kind, flags)
 		return a
@@ -99,6 +104,9 @@ func (d *decoder) action(raw []byte, index int) Action {
 	case Emit:
 		d.destination(&a, raw, flags)
 		d.emission(&a.Record, raw, flags)
+		if flags&flagFrame != 0 {
+			d.unframe(&a)
+		}
 	}
 	return a
 }

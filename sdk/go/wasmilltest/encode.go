@@ -21,6 +21,7 @@ const (
 	inheritKey    = 4
 	inheritValue  = 8
 	inheritHeader = 16
+	flagFrame     = 32
 )
 
 var le = binary.LittleEndian

@@ -19,6 +19,7 @@ import (
 	"testing"
 
 	wasmill "github.com/wasmill/wasmill/sdk/go"
+	"github.com/wasmill/wasmill/sdk/go/members"
 )
 
 // Record is one record that goes in or comes out. A nil Key or Value is null.
@@ -97,6 +98,8 @@ type Runner struct {
 	store    store
 	state    wasmill.HostState // store, during a stateful call
 	tables   map[string]map[string]string
+	plan     *members.Plan   // nil unless the transform is typed
+	frames   *members.Frames // likewise
 }
 
 // Start is New for tests of refused configurations: it returns the error of Init.
@@ -116,6 +119,13 @@ func Start(t testing.TB, transform wasmill.Transform, options ...Option) (*Runne
 		State:     func() wasmill.HostState { return r.state },
 		Table:     r.row,
 	})
+	if text := r.instance.Declaration(); text != "" {
+		var err error
+		if r.plan, err = members.Declare(text); err != nil {
+			return r, err
+		}
+		r.frames = new(members.Frames)
+	}
 	err := r.instance.Init([]byte(r.config))
 	r.started = true
 	return r, err
@@ -152,8 +162,8 @@ func (r *Runner) Values(values ...string) *Result {
 	return r.Run(records...)
 }
 
-// Try runs one batch. The error is what the transform failed the call with; an answer that
-// breaks the ABI fails the test.
+// Try runs one batch. The error is what the transform failed the call with, or why a value does not fit its
+// declared fields. An answer that breaks the ABI fails the test.
 func (r *Runner) Try(records ...Record) (*Result, error) {
 	t := r.t
 	t.Helper()
@@ -161,9 +171,13 @@ func (r *Runner) Try(records ...Record) (*Result, error) {
 	if c.fields = r.instance.Fields(); c.timer {
 		c.fields |= wasmill.FieldKey | wasmill.FieldTimestamp
 	}
-	input := encode(c, records)
+	given, err := r.frame(records)
+	if err != nil {
+		return nil, err
+	}
+	input := encode(c, given)
 	result := r.instance.Process(input, inputAddress)
-	actions, err := decode(decoder{view: r.view(input), call: c, records: records}, result)
+	actions, err := decode(decoder{view: r.view(input), call: c, records: records, frames: r.frames}, result)
 	var failed *callFailed
 	if err != nil && !errors.As(err, &failed) {
 		t.Fatalf("the transform broke the ABI: %v", err)

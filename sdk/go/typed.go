@@ -1,0 +1,120 @@
+package wasmill
+
+import (
+	"reflect"
+	"unsafe"
+)
+
+// Each registers a handler that gets the fields of each value, decoded by the broker. See Typed.
+func Each[T any](handle func(fields *T, out *Output)) { Register(Typed(handle)) }
+
+// Typed returns a transform whose handler gets the fields of each value in a struct. Keep and Route write the changes made so far
+// into the value, and leave all other bytes as they are. A value that does not fit T fails its record.
+//
+// A field has the name in its json tag, or else its own name in any case. It can be a boolean, number, string, []byte, Decimal,
+// json.Number, time.Time, struct, slice, map with string keys or pointer, or have methods that marshal it as JSON or text.
+//
+// A missing or null field is the zero value, and stays missing or null unless the handler changes it. A pointer set to nil writes
+// null. With omitempty or omitzero, a change to the zero value removes the field. The tag wasmill takes these options:
+//
+//	always           write the field even if it is missing and zero
+//	required         fail a record in which it is missing or null
+//	s, ms, us, ns    the unit of a time.Time that is a number
+//
+// The struct is reused for the next record, but the strings, slices and maps in it may be retained. A timer gets the zero value.
+// Typed panics if T has a field of another type.
+func Typed[T any](handle func(fields *T, out *Output)) Transform {
+	root, declaration := describeRoot(reflect.TypeFor[T]())
+	fields := new(T)
+	b := &binding{root: root, value: unsafe.Pointer(fields)}
+	return Transform{
+		declaration: &declared{text: declaration, announce: hostDeclareFields},
+		Record: func(r *Record, out *Output) {
+			*fields = *new(T)
+			b.begin(r)
+			handle(fields, out)
+		},
+	}
+}
+
+// declared is the declaration of a typed transform. Only Typed refers to the import, so other modules lack it.
+type declared struct {
+	text     string
+	announce func(text string)
+}
+
+// Decimal is the exact text of a number, such as "12.30". The value can have it as a number or in a string.
+type Decimal string
+
+// Origin tells the broker which element of an array a struct came from. Embed it in the element's type if the handler
+// reorders or removes elements, so that their undeclared members move with them. A new element has the zero value.
+type Origin struct{ id uint64 }
+
+// Record returns the record that the handler was called for. Value is not available in a typed transform.
+func (o *Output) Record() *Record { return o.record }
+
+// EmitFields is Emit with the value of the record, as the handler of a typed transform has changed it so far.
+func (o *Output) EmitFields(e Emission) {
+	r := o.record
+	if r.binding == nil {
+		panic("wasmill: EmitFields needs a transform from Each or Typed")
+	}
+	if !o.rejected {
+		e.Value, _ = r.binding.encode()
+		o.emit(e, flagFrame, 0)
+	}
+}
+
+// applyFields makes the changed fields the record's value, unless the handler has set another.
+func (r *Record) applyFields() {
+	if r.changed&FieldValue != 0 && !r.framed {
+		return
+	}
+	r.changed &^= FieldValue
+	if r.value, r.framed = r.binding.encode(); r.framed {
+		r.changed |= FieldValue
+	}
+}
+
+// binding connects the struct of a typed transform to the frames of sdk/spec/fields-v1.md.
+type binding struct {
+	root  *layout
+	value unsafe.Pointer
+
+	given   []byte // in the batch; nil for a timer
+	free    []byte // for copies of frames, into which the decoded strings and slices point
+	made    []byte // given, with the changes
+	changed bool
+}
+
+// chunkBytes is small because a retained string keeps its whole chunk alive.
+const chunkBytes = 4 << 10
+
+func (b *binding) begin(r *Record) {
+	b.given, r.binding, r.framed = r.batch.bytes(r.d.valueOff, r.d.valueLen), b, false
+	frame := b.given
+	if frame == nil {
+		return
+	}
+	if b.root.borrows {
+		size := (len(frame) + slotSize - 1) &^ (slotSize - 1)
+		if size > len(b.free) {
+			words := make([]uint64, max(size, chunkBytes)/slotSize+1) // the last keeps b.free inside
+			b.free = unsafe.Slice((*byte)(unsafe.Pointer(&words[0])), len(words)*slotSize)[:max(size, chunkBytes)]
+		}
+		frame, b.free = b.free, b.free[size:]
+		copy(frame, b.given)
+	}
+	start := unsafe.Pointer(&frame[0])
+	b.root.decode(b.value, start, start)
+}
+
+// encode returns the frame of the struct, which is valid until the next call, and whether it differs from the given one.
+func (b *binding) encode() (frame []byte, changed bool) {
+	b.made, b.changed = append(b.made[:0], b.given...), false
+	if b.given == nil {
+		b.extend(b.root.size)
+	}
+	b.patch(b.root, b.value, 0)
+	return b.made, b.changed
+}
