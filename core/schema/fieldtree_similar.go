@@ -22,6 +22,47 @@ func (t *FieldTree) Similar(p Path) (paths []Path) {
 	return paths
 }
 
+// Key selects the members of an object by their names.
+type Key interface {
+	Matches(name string) bool
+	String() string
+}
+
+// Gap is the first key of a path that values are not known to have.
+type Gap struct {
+	Depth  int      // its index
+	Near   []string // the members in its place with a near spelling
+	Closed bool     // no value can have it
+}
+
+// FindGap returns nil if the values of a tree are known to have a field.
+func FindGap[K Key](t *FieldTree, keys []K) *Gap {
+	for depth, key := range keys {
+		if t == nil {
+			return &Gap{Depth: depth}
+		}
+		next, gap := t.others, Gap{Depth: depth, Closed: !t.open}
+		for _, name := range slices.Sorted(maps.Keys(t.members)) {
+			if key.Matches(name) {
+				next = next.Union(t.members[name])
+			}
+		}
+		if next == nil {
+			gap.Near = t.near(normalized(key.String()))
+			return &gap
+		}
+		t = next
+	}
+	return nil
+}
+
+// near returns the members whose names resemble a normalized one.
+func (t *FieldTree) near(key string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(t.members)), func(name string) bool {
+		return t.members[name] == nil || !plainName.MatchString(name) || normalized(name) != key && !resembles(key, normalized(name))
+	})
+}
+
 type similarSearch struct {
 	keys                  []string
 	lacked                bool

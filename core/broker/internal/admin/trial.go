@@ -31,9 +31,10 @@ type TrialSpec struct {
 // Trial runs one stage without any effect on topics, state, logs or counters. It is not safe for concurrent use.
 type Trial struct {
 	TrialSpec
-	Module                   string // name@version
-	SHA256                   string // of the module
-	ReadsValue, PlainOutputs bool   // see pipeline.Pipeline.StageTraits
+	Module                   string           // name@version
+	SHA256                   string           // of the module
+	ReadsValue, PlainOutputs bool             // see pipeline.Pipeline.StageTraits
+	Declared                 [][]pipeline.Key // see pipeline.Pipeline.DeclaredFields
 
 	svc      *Modules
 	pipeline *transform.Pipeline
@@ -77,6 +78,7 @@ func (svc *Modules) openTrial(ctx context.Context, loader *transform.Loader, spe
 		}
 	}
 	t.ReadsValue, t.PlainOutputs = p.StageTraits(0)
+	t.Declared = p.DeclaredFields(0)
 	return t, nil
 }
 

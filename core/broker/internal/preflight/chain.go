@@ -131,7 +131,7 @@ func (k *check) runChain(ctx context.Context, spec transform.Spec, input []batch
 		if k.observes {
 			s.fields = observe(recordsOf(input))
 		}
-		s.examineInput(ctx)
+		s.examineInput(ctx, recordsOf(input))
 		input, err = s.run(ctx, input)
 		trial.Close()
 		if err != nil {

@@ -91,7 +91,7 @@ func (c *Checker) Inspect(ctx context.Context, trial *admin.Trial, run *admin.Tr
 		declared = k.declaredFormat(ctx, run.Records)
 	}
 	s := k.newStage(ctx, trial, k.formatOf(ctx, run.Records, declared))
-	s.examineInput(ctx)
+	s.examineInput(ctx, run.Records)
 	s.observe(run)
 	s.examineOutput(ctx)
 	return slices.Concat(s.findings, k.gaps)

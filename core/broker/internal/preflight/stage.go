@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/schema"
 	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -37,9 +38,10 @@ func (k *check) newStage(ctx context.Context, trial *admin.Trial, input format) 
 }
 
 // examineInput compares the stage's settings with the values that it gets.
-func (s *stage) examineInput(ctx context.Context) {
+func (s *stage) examineInput(ctx context.Context, records []record.Record) {
 	s.checkDecoding()
 	s.checkPaths(ctx)
+	s.checkDeclared(ctx, records)
 }
 
 // examineOutput compares the stage's settings, and what its runs have shown, with its destinations.
