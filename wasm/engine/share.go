@@ -26,9 +26,10 @@ const (
 	turnTime      = 10 * time.Millisecond
 
 	// A large input adds to longCallTime and longCallFuel, so that the same records count as long in one call or in several.
-	inputFuelPerByte = 100
-	inputTimePerByte = 20 * time.Nanosecond
-	maxInputTime     = 10 * time.Millisecond
+	// The rates cover ordinary code in the slower languages, such as Go's encoding/json.
+	inputFuelPerByte = 2500
+	inputTimePerByte = 200 * time.Nanosecond
+	maxInputTime     = 100 * time.Millisecond
 	// yieldEvery is how often a short call lets other goroutines run.
 	yieldEvery = 500 * time.Microsecond
 )

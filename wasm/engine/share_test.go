@@ -14,7 +14,7 @@ import (
 // TestLongCallsTakeTurns: a long call waits until others have had theirs, and short ones do not wait.
 func TestLongCallsTakeTurns(t *testing.T) {
 	e, _ := newEngine(t, Options{})
-	long := newPool(t, e, wasmtest.With(wasmtest.Parts{Process: forever}), PoolOptions{Limits: Limits{FuelPerRecord: longCallFuel + 2*meter.Slice}})
+	long := newPool(t, e, wasmtest.With(wasmtest.Parts{Process: forever}), PoolOptions{Limits: Limits{FuelPerRecord: 2 * longCallFuel}})
 	short := newPool(t, e, wasmtest.Identity(), PoolOptions{})
 	for range cap(e.turns) {
 		e.turns <- struct{}{}

@@ -1,6 +1,10 @@
 package meter
 
-import "github.com/wasmill/wasmill/wasm/module"
+import (
+	"math"
+
+	"github.com/wasmill/wasmill/wasm/module"
+)
 
 // The cost of a function is that of the longest way through it, each loop passed once; it is charged at the
 // entry. The cost of a loop is that of the longest way from its header to a branch back, charged at the
@@ -9,19 +13,37 @@ import "github.com/wasmill/wasmill/wasm/module"
 // what runs: whatever way a call takes, cut every round of a loop out of it, and what remains passes each
 // place once at most. All costs are known after a single pass, because the blocks of WebAssembly are nested:
 // every way to a place in a loop comes through its header.
+//
+// A function with a dispatcher has its rare cases, such as panics, stack growth and write barriers, on the longest way, which
+// is many times the usual one. It pays in steps instead: a little at the entry, its cost so far whenever that reaches a
+// step, and the rest when it returns.
 
 // body is what is known of the function that is being read. It is reused for the next one.
 type body struct {
 	in     module.Instruction
 	blocks []block
 	edits  []edit
-	cost   int64 // of the longest way from the function's start to here; unreached when no way leads here
+	cost   int64 // of the longest way from the function's start, or its last step, to here; unreached when no way leads here
 	most   int64 // the highest cost so far
+	step   int64 // noSteps if the function pays everything in advance
+	left   int64 // the highest cost of a branch out of the function, which cannot pay its rest
 	calls  bool
 	loops  bool // there is a branch back
 }
 
-const unreached = -1
+const (
+	unreached = -1
+	noSteps   = math.MaxInt64
+	// credit is the part of a step that is not paid at the entry.
+	credit = 96
+)
+
+// stepOf is the step of a body with a dispatcher. It grows with the body, because the time to compile one grows with
+// the square of its charges.
+func stepOf(code []byte) int64 { return int64(max(128, len(code)/64)) }
+
+// entryCost is what a function that has been read pays at its entry.
+func (b *body) entryCost() int64 { return max(min(b.most, b.step-credit), b.left) }
 
 // farther is by how much a branch back must cost more than the nearest one to have a charge of its own.
 const farther = 64
@@ -51,6 +73,8 @@ type editKind byte
 const (
 	loopCharge    editKind = iota // value: cost; 0 when nothing branches back
 	backCharge                    // value: what a branch back costs beyond the loop's charge
+	stepCharge                    // value: the cost since the last step
+	restCharge                    // value: what a return costs beyond the entry's charge
 	lengthCharge                  // value: by how much the length on the stack is shifted to the left
 	functionIndex                 // value: the new one
 	reference                     // value: the number of the function that is referred to
@@ -58,15 +82,12 @@ const (
 )
 
 // read goes through a function's instructions, in r, and finds the costs and the edits.
-func (w *rewriter) read(r *module.Reader) {
+func (w *rewriter) read(r *module.Reader, step int64) {
 	b := &w.body
-	*b = body{in: b.in, blocks: append(b.blocks[:0], block{op: module.OpBlock, exit: unreached}), edits: b.edits[:0]}
+	*b = body{in: b.in, blocks: append(b.blocks[:0], block{op: module.OpBlock, exit: unreached}), edits: b.edits[:0], step: step}
 	for len(b.blocks) > 0 {
 		r.Next(&b.in)
-		if b.cost != unreached {
-			b.cost += cost(b.in.Op)
-			b.most = max(b.most, b.cost)
-		}
+		b.count()
 		switch b.in.Op {
 		case module.OpBlock, module.OpLoop, module.OpIf:
 			b.open(r.Offset())
@@ -104,6 +125,26 @@ func (w *rewriter) read(r *module.Reader) {
 	}
 }
 
+// count adds the instruction that has been read to the cost, and places the charges of a function that pays in steps.
+func (b *body) count() {
+	at, last := b.in.Offset, b.in.Op == module.OpEnd && len(b.blocks) == 1
+	if last {
+		b.left = b.blocks[0].exit
+	}
+	if b.cost == unreached {
+		return
+	}
+	if b.cost >= b.step {
+		b.edits = append(b.edits, edit{kind: stepCharge, from: at, to: at, value: b.cost})
+		b.cost = 0
+	}
+	b.cost += cost(b.in.Op)
+	b.most = max(b.most, b.cost)
+	if rest := b.cost - (b.step - credit); rest > 0 && (last || b.in.Op == module.OpReturn) {
+		b.edits = append(b.edits, edit{kind: restCharge, from: at, to: at, value: rest})
+	}
+}
+
 func (b *body) open(offset int) {
 	next := block{op: b.in.Op, start: b.cost, exit: unreached, edit: len(b.edits)}
 	if b.in.Op == module.OpLoop {
@@ -136,7 +177,7 @@ func (b *body) branchBack(label uint32) bool {
 		return false
 	}
 	b.loops = true
-	way := b.cost - target.start
+	way := max(b.cost-target.start, 1) // a step can lie between, but the header must still look at the fuel
 	if target.back == 0 {
 		target.nearest = way
 	}
@@ -166,5 +207,5 @@ func (b *body) branch(label uint32) {
 	}
 	b.loops = true
 	charge := &b.edits[target.edit].value
-	*charge = max(*charge, b.cost-target.start)
+	*charge = max(*charge, b.cost-target.start, 1)
 }

@@ -125,10 +125,11 @@ func (w *rewriter) memoryCopy() {
 	})
 }
 
-// Instructions on i32 and of the memory that only these functions use.
+// Instructions on i32 and of the memory that only the rewriter writes.
 const (
 	opI64Store   = 0x37
 	opMemorySize = 0x3f
+	opI32Eqz     = 0x45
 	opI32GtU     = 0x4b
 	opI32LeU     = 0x4d
 	opI32GeU     = 0x4f

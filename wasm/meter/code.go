@@ -11,6 +11,10 @@ const (
 
 // function copies the body of a function with its charges.
 func (w *rewriter) function(r *module.Reader, index int) {
+	step := int64(noSteps)
+	if code := directJumps(r.Rest()); code != nil {
+		r, step = module.NewReader(code, 0), stepOf(code)
+	}
 	start := w.sized()
 	w.from(r)
 	groups, locals := r.U32(), uint32(len(w.Signature(uint32(index)).Params))
@@ -20,14 +24,14 @@ func (w *rewriter) function(r *module.Reader, index int) {
 		r.Byte()
 	}
 	first := r.Offset()
-	w.read(r)
+	w.read(r, step)
 
 	w.fuel, w.length = locals, locals+1
 	w.u32(groups + 2)
 	w.copyTo(first)
 	w.op(1, typeI64, 1, typeI32)
 	if b := &w.body; b.calls || b.loops || b.most > freeCost {
-		w.charge(b.most)
+		w.charge(b.entryCost())
 	}
 	for _, e := range w.body.edits {
 		if (e.kind == loopCharge || e.kind == backCharge) && e.value == 0 {
@@ -36,9 +40,9 @@ func (w *rewriter) function(r *module.Reader, index int) {
 		w.copyTo(e.from)
 		w.skipTo(e.to)
 		switch e.kind {
-		case loopCharge:
+		case loopCharge, stepCharge:
 			w.charge(e.value)
-		case backCharge: // the loop's header, which comes next, looks at what is left
+		case backCharge, restCharge: // the loop's header, or the next charge of the caller, looks at what is left
 			w.index(module.OpGlobalGet, uint32(w.Globals))
 			w.i64(e.value)
 			w.op(module.OpI64Sub)

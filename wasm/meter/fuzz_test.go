@@ -32,6 +32,7 @@ func FuzzRewrite(f *testing.F) {
 	}
 	f.Add(filter)
 	f.Add(wasmtest.Commands(0))
+	f.Add(randomDispatcher(1))
 	f.Fuzz(func(t *testing.T, wasm []byte) {
 		metered, err := rewrite(wasm)
 		if err != nil {

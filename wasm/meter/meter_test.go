@@ -27,6 +27,16 @@ func TestEndsInTime(t *testing.T) {
 			})
 			return m.Func("f", "", "", 0, func(c *wasmtest.Code) { c.I32(90).Call(fib).Drop() })
 		},
+		"loop through a dispatcher, with a step before the jump": func(m *wasmtest.Module) int {
+			return m.Func("f", "", "", 2, dispatching(m.Global(0), 1, []byte{0}, func(c *wasmtest.Code, _ int) {
+				pad(c, 126).I32(0).Set(pc).Br(0)
+			}))
+		},
+		"recursion through a dispatcher": func(m *wasmtest.Module) int {
+			return m.Func("f", "", "", 2, dispatching(m.Global(0), 1, []byte{0}, func(c *wasmtest.Code, _ int) {
+				pad(c, 20_000).Call(0)
+			}))
+		},
 		"filling memory": func(m *wasmtest.Module) int {
 			m.Memory(1024, 1024)
 			return m.Func("f", "", "", 0, func(c *wasmtest.Code) { c.Loop().I32(0).I32(1).I32(64 << 20).MemoryFill().Br(0).End() })
