@@ -35,7 +35,7 @@ func (c *code) build(ctx context.Context, wasm []byte, limits validate.Limits) e
 		return err
 	}
 	c.hostBytes = int64(parsed.HostBytes)
-	c.setupFuel = min(setupFuel+setupFuelPerByte*int64(parsed.PassiveBytes), maxSetupFuel)
+	c.setupFuel = min(setupFuel+setupFuelPerByte*int64(len(wasm)), maxSetupFuel)
 	if err := c.compileInTurn(ctx, parsed, wasm); err != nil {
 		return err
 	}
@@ -157,10 +157,10 @@ func (c *code) load(wasm []byte, cacheDir string) (err error) {
 	return nil
 }
 
-// trial starts one instance with as much memory as a stage gets by default and asks for its fields.
+// trial starts one instance and asks for its fields. It gets the most memory that a stage may have, because an upload has no
+// setting for it.
 func (c *code) trial(ctx context.Context) error {
-	limit := max(c.engine.opts.DefaultMemoryBytes, int64(c.info.MemoryMinBytes))
-	sandbox := newSandbox(c.engine, NoObserver{}, "module", nil, limit)
+	sandbox := c.newSandbox(NoObserver{}, "module", nil, c.engine.opts.MaxMemoryBytes)
 	in, err := c.instantiate(ctx, sandbox)
 	if err != nil {
 		return trialError(err)

@@ -17,7 +17,7 @@ import (
 const (
 	// setupFuel is for the start of an instance, with its configuration.
 	setupFuel = 1_000_000_000
-	// Each byte of passive data adds to it, up to maxSetupFuel: that is the script which a JavaScript module must parse.
+	// Each byte of the module adds to it, up to maxSetupFuel: a start parses scripts and data files, and sets up libraries.
 	setupFuelPerByte = 10_000
 	maxSetupFuel     = 16_000_000_000
 	// spentShare is the part of FuelPerRecord that a record still gets when its batch has used up its own.
@@ -37,7 +37,7 @@ type OutOfFuelError struct {
 
 func (e *OutOfFuelError) Error() string {
 	if e.Start {
-		return fmt.Sprintf("it was stopped after %d units of fuel, the most for a start: it loops, or must do less before the first record", e.Limit)
+		return fmt.Sprintf("it was stopped after %d units of fuel, the most for a start: it loops, or must leave the work to the first record, with a higher fuel_per_record", e.Limit)
 	}
 	if e.Batch > 0 {
 		return fmt.Sprintf("it was stopped after %d units of fuel, as others of its batch have used %d and did not come to an end; send it in a batch of its own, or raise fuel_per_batch", e.Limit, e.Batch)

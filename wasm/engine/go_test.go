@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"os/exec"
@@ -49,9 +50,9 @@ func TestGoGuest(t *testing.T) {
 		"Asia/Tokyo": "1970-01-01T09:00:01+09:00", "Mars/Olympus": "unknown time zone Mars/Olympus",
 
 		"time":   "1970-01-01T00:00:01Z", // record time
-		"memory": "25165824",             // three quarters of the limit
-		"files":  "true",                 // an error
-		"sleep":  "",                     // kept, at once
+		"memory": fmt.Sprint((32<<20 - p.code.info.MemoryMinBytes) / 4 * 3),
+		"files":  "true", // an error
+		"sleep":  "",     // kept, at once
 	} {
 		if got := answer(value); got != want {
 			t.Errorf("%s: got %q, want %q", value, got, want)

@@ -115,7 +115,7 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 	if p := c.join(key); p != nil {
 		return p, nil
 	}
-	sandbox := newSandbox(c.engine, c.engine.opts.Observer, opts.Label, raw, limits.MemoryBytes)
+	sandbox := c.newSandbox(c.engine.opts.Observer, opts.Label, raw, limits.MemoryBytes)
 	sandbox.config, sandbox.log.off, sandbox.noMetrics = values, opts.NoLog, opts.NoMetrics
 	sandbox.log.topic, sandbox.log.write, sandbox.log.tables = opts.LogTopic, opts.LogWrite, opts.LogTables
 	sandbox.secrets = newSecrets(opts.Secrets)

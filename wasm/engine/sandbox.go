@@ -36,10 +36,12 @@ type sandbox struct {
 	pace        pace
 }
 
-func newSandbox(e *Engine, observer Observer, label string, raw []byte, limit int64) *sandbox {
+func (c *code) newSandbox(observer Observer, label string, raw []byte, limit int64) *sandbox {
+	e := c.engine
 	s := &sandbox{engine: e, observer: observer, label: label, raw: raw, limit: limit}
 	s.log = newGuestLog(label, e)
-	s.environment = "GOMEMLIMIT=" + strconv.FormatInt(limit/4*3, 10) + "\x00"
+	heap := max(limit-int64(c.info.MemoryMinBytes), 0) // Go does not count its static data, which includes embedded files
+	s.environment = "GOMEMLIMIT=" + strconv.FormatInt(heap/4*3, 10) + "\x00"
 	s.meters = guestMetrics{observer: observer, label: label}
 	return s
 }

@@ -268,9 +268,7 @@ func (m *reading) readData(r *module.Reader) {
 	default:
 		r.Fail(module.ErrMalformed, "data segment of form %d", form)
 	}
-	if data := r.Bytes(int(r.U32())); form == 1 {
-		m.PassiveBytes += len(data)
-	}
+	r.Bytes(int(r.U32()))
 	m.data++
 }
 

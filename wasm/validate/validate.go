@@ -32,10 +32,9 @@ type Module struct {
 
 	ImportedFunctions int
 
-	Referred     map[uint32]uint32 // functions that code takes references of, with numbers from 0 on
-	MostTable    uint32            // elements that a table may grow to
-	HostBytes    uint64            // of the host's memory that an instance takes beside its own; see cost.go
-	PassiveBytes int               // of all passive data segments
+	Referred  map[uint32]uint32 // functions that code takes references of, with numbers from 0 on
+	MostTable uint32            // elements that a table may grow to
+	HostBytes uint64            // of the host's memory that an instance takes beside its own; see cost.go
 
 	elements  int // segments
 	announced int // data segments, by the data count section; -1 without one
