@@ -73,6 +73,7 @@ var Exports = []Function{
 	{ExportOptionalMetrics, signature(nil), false},
 	{ExportPlainOutputs, signature(nil), false},
 	{ExportDecodedKeys, signature(nil), false},
+	{ExportStack, signature(nil, I64), false},
 	{ExportInitialize, signature(nil), false},
 }
 

@@ -21,6 +21,9 @@ const ExportPlainOutputs = "wasmill_plain_outputs_v1"
 // needs a call of its own.
 const ExportBulk = "wasmill_bulk_v1"
 
+// ExportStack returns the running functions of the script that a module interprets. It is optional.
+const ExportStack = "wasmill_stack_v1"
+
 // Limits of state. A call that exceeds one traps.
 const (
 	MaxStateKeyBytes   = 4096

@@ -59,6 +59,7 @@ func (c *code) compileInTurn(ctx context.Context, parsed *validate.Module, wasm 
 	return e.compilations.do(ctx, func() error {
 		var metered []byte
 		err := e.checks.do(ctx, func() (err error) {
+			c.names, c.nameBytes = meter.ReadNames(parsed, wasm)
 			metered, err = meter.Rewrite(parsed, module.WithoutCustom(wasm))
 			return err
 		})
@@ -127,6 +128,7 @@ func (c *code) load(wasm []byte, cacheDir string) (err error) {
 	if size == 0 {
 		size = codePerByte * int64(len(wasm))
 	}
+	size += int64(c.nameBytes)
 	if err = c.engine.takeCode(size); err != nil {
 		return fmt.Errorf("module %x: %w", c.hash[:6], err)
 	}

@@ -9,7 +9,9 @@ import (
 	"sync"
 
 	"github.com/tetratelabs/wazero"
+	"github.com/tetratelabs/wazero/api"
 
+	"github.com/wasmill/wasmill/wasm/meter"
 	"github.com/wasmill/wasmill/wasm/module"
 )
 
@@ -28,6 +30,9 @@ type code struct {
 	hostBytes int64 // that an instance takes beside its memory
 	setupFuel int64 // that the start of an instance may use
 	probation *probation
+	names     meter.Names
+	nameBytes int                        // of names, which count as machine code
+	sampler   func() (api.Module, error) // see linkSampler
 
 	runtime  wazero.Runtime
 	compiled wazero.CompiledModule
@@ -47,6 +52,7 @@ type code struct {
 
 func newCode(e *Engine, hash [32]byte) *code {
 	c := &code{engine: e, hash: hash, probation: newProbation(), ready: make(chan struct{}), pools: map[poolKey]*Pool{}}
+	c.sampler = sync.OnceValues(func() (api.Module, error) { return linkSampler(c.runtime) })
 	c.destroy = sync.OnceFunc(func() {
 		if err := c.free(); err != nil {
 			e.opts.Logger.Error("a module's machine code was not freed", "hash", hex.EncodeToString(hash[:6]), "error", err)

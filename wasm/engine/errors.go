@@ -26,6 +26,7 @@ type GuestError struct {
 	Stderr string // what the module wrote to standard error first, or logged as an error last, during the call; may be empty
 
 	secrets     *secrets
+	where       string // the functions that were running; may be empty
 	memoryLimit uint64 // set if the module asked for more memory during the call
 }
 
@@ -34,7 +35,7 @@ func (e *GuestError) Error() string { return e.Module + ": " + e.Op + ": " + e.R
 // Unwrap returns the cause, for example an *abi.Failure, abi.ErrBounds or a *sys.ExitError.
 func (e *GuestError) Unwrap() error { return e.Cause }
 
-// Reason is the cause in one line, without the stack of a trap but with Stderr.
+// Reason is the cause in one line, with Stderr or the functions that were running.
 func (e *GuestError) Reason() string {
 	reason := e.reason()
 	if e.memoryLimit != 0 && !IsOutOfFuel(e.Cause) {
@@ -43,6 +44,9 @@ func (e *GuestError) Reason() string {
 			return limit
 		}
 		reason = limit + " (" + reason + ")"
+	}
+	if e.where != "" {
+		reason += "; " + e.where
 	}
 	return e.secrets.mask(reason, maxMessage)
 }

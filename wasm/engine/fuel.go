@@ -75,6 +75,10 @@ type tank struct {
 	yielded   time.Duration // to other threads: in this turn, and beyond their share of earlier ones
 	resumed   time.Time     // when the call began, or other goroutines last had a chance to run
 	load      schedulerLoad
+
+	sampled        *instance // that of the tank if it has a Profile; otherwise nil
+	inspecting     bool      // abi.ExportStack is running
+	inspectionFuel int64     // what that call has left
 }
 
 // fill begins a call that may use up to limit and ends with ctx.
@@ -87,7 +91,11 @@ func (t *tank) fill(ctx context.Context, limit OutOfFuelError, now time.Time) {
 
 // give lets the module have a slice of what is left of the limit.
 func (t *tank) give(rest int64, now time.Time) {
-	t.slice, t.since, t.before = min(rest, t.pace.next()), now, t.host
+	slice := t.pace.next()
+	if t.sampled != nil {
+		slice = sampleSlice()
+	}
+	t.slice, t.since, t.before = min(rest, slice), now, t.host
 	t.given += t.slice
 }
 
@@ -96,6 +104,9 @@ func (t *tank) used() int64 { return t.given - int64(t.left.Get()) + t.host }
 
 // pay is called for what a host function does, before it is done.
 func (t *tank) pay(fuel int64) {
+	if t.inspecting {
+		panic(errScriptStack)
+	}
 	if t.host += fuel; t.host-t.paid >= meter.Slice {
 		t.paid = t.host
 		t.goOn(t.host, t.now())
@@ -104,6 +115,12 @@ func (t *tank) pay(fuel int64) {
 
 // more returns what the module may go on with; it panics when that is nothing. left is what it has, less than 0.
 func (t *tank) more(left int64) int64 {
+	if t.inspecting {
+		if t.inspectionFuel += left - meter.Slice; t.inspectionFuel < 0 {
+			panic(errScriptStack)
+		}
+		return meter.Slice
+	}
 	now := t.now()
 	if t.host == t.before { // else it is not known how much of the time was the module's
 		t.pace.learn(t.slice, now.Sub(t.since))
@@ -156,13 +173,16 @@ func (t *tank) checkContexts() {
 
 // linkMeter offers what a rewritten module asks for fuel.
 func linkMeter(ctx context.Context, rt wazero.Runtime) error {
+	_, err := meterModule(rt).Instantiate(ctx)
+	return err
+}
+
+func meterModule(rt wazero.Runtime) wazero.HostModuleBuilder {
 	more := api.GoModuleFunc(func(ctx context.Context, _ api.Module, stack []uint64) {
 		stack[0] = uint64(callOf(ctx).tank.more(int64(stack[0])))
 	})
 	i64 := []api.ValueType{api.ValueTypeI64}
-	_, err := rt.NewHostModuleBuilder(meter.ImportModule).
-		NewFunctionBuilder().WithGoModuleFunction(more, i64, i64).Export(meter.ImportFuelOut).Instantiate(ctx)
-	return err
+	return rt.NewHostModuleBuilder(meter.ImportModule).NewFunctionBuilder().WithGoModuleFunction(more, i64, i64).Export(meter.ImportFuelOut)
 }
 
 // Limits bound one stage. Zero values mean the engine's defaults.

@@ -29,6 +29,10 @@ type instance struct {
 	fields  string    // module.Info.Declaration
 	used    bool      // it has had a batch
 	stack   [2]uint64 // parameters and results, so that calls allocate nothing
+
+	names       meter.Names
+	scriptStack *function // abi.ExportStack; may be nil
+	profile     *Profile  // may be nil
 }
 
 var (
@@ -68,19 +72,19 @@ func (c *code) instantiate(ctx context.Context, s *sandbox) (*instance, error) {
 // an instance for each.
 func (c *code) newInstanceInTurn(ctx context.Context, s *sandbox) (in *instance, err error) {
 	if c.hostBytes <= longCallBytes && !c.probation.active.Load() {
-		return c.newInstance(s)
+		return c.newInstance(ctx, s)
 	}
 	err = s.engine.turns.do(ctx, func() error {
-		in, err = c.newInstance(s)
+		in, err = c.newInstance(ctx, s)
 		return err
 	})
 	return in, err
 }
 
 // newInstance makes the memory, the tables and the globals of an instance. No code of the module runs.
-func (c *code) newInstance(s *sandbox) (in *instance, err error) {
+func (c *code) newInstance(ctx context.Context, s *sandbox) (in *instance, err error) {
 	mem := &memory{limit: uint64(s.limit), take: s.engine.takeMemory, grown: func(delta int64) { s.observer.Memory(s.label, delta) }}
-	in = &instance{memory: mem, sandbox: s, call: newCall(s), mask: abi.AllFields, fields: c.info.Declaration}
+	in = &instance{memory: mem, sandbox: s, call: newCall(s), mask: abi.AllFields, fields: c.info.Declaration, names: c.names}
 	in.ctx = &callContext{context.Background(), in.call}
 	if c.info.ABI == redpanda.Name {
 		in.call.command = newCommand(in.call)
@@ -96,11 +100,14 @@ func (c *code) newInstance(s *sandbox) (in *instance, err error) {
 			mem.Free()
 		}
 	}()
+	if ctx, err = c.sampled(ctx, in); err != nil {
+		return nil, err
+	}
 	if !mem.takeBeside(c.hostBytes) {
 		return nil, in.guestError("start", errNoRoom)
 	}
 	config := wazero.NewModuleConfig().WithName("").WithStartFunctions()
-	in.mod, err = c.runtime.InstantiateModule(experimental.WithMemoryAllocator(in.ctx, mem), c.compiled, config)
+	in.mod, err = c.runtime.InstantiateModule(experimental.WithMemoryAllocator(ctx, mem), c.compiled, config)
 	if err != nil {
 		mem.Free() // wazero does so only on some of its error paths
 		return nil, in.guestError("start", err)
@@ -111,8 +118,14 @@ func (c *code) newInstance(s *sandbox) (in *instance, err error) {
 		probation: c.probation.active.Load(),
 		left:      in.mod.ExportedGlobal(meter.ExportFuel).(api.MutableGlobal),
 	}
+	if in.profile != nil {
+		in.call.tank.sampled = in
+	}
 	in.alloc, in.process = exported(in.mod, abi.ExportAlloc), exported(in.mod, abi.ExportProcess)
 	in.bulk = exported(in.mod, abi.ExportBulk)
+	if in.call.command == nil {
+		in.scriptStack = exported(in.mod, abi.ExportStack)
+	}
 	return in, nil
 }
 
@@ -132,6 +145,9 @@ func (in *instance) guestError(op string, cause error) error {
 	err := &GuestError{Module: in.sandbox.label, Op: op, Cause: cause, Stderr: in.call.stderr, secrets: in.sandbox.secrets}
 	if in.memory.atLimit {
 		err.memoryLimit = in.memory.limit
+	}
+	if err.Stderr == "" || IsOutOfFuel(cause) { // otherwise the module has explained itself
+		err.where = describeFrames(in.failedIn(cause))
 	}
 	return err
 }

@@ -32,6 +32,8 @@ type Outcome struct {
 
 	DeadLettered int // of Routed: sent to the stage's dead-letter topic
 
+	Replaced int // instances, after calls that failed; the records may have passed when they were repeated
+
 	Fuel int64         // of all calls
 	Took time.Duration // likewise
 }
@@ -46,6 +48,7 @@ func (o *Outcome) Add(other Outcome) {
 	o.Rejected += other.Rejected
 	o.Failed += other.Failed
 	o.DeadLettered += other.DeadLettered
+	o.Replaced += other.Replaced
 	o.Fuel += other.Fuel
 	o.Took += other.Took
 }

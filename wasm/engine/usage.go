@@ -10,10 +10,11 @@ import (
 
 // Usage is what the calls for one batch took so far. The zero value is ready to use.
 type Usage struct {
-	Fuel    int64         // of all calls, with those that failed and were repeated
-	Took    time.Duration // likewise, without the wait for an instance
-	Endless int64         // of Fuel, what calls used that did not come to an end: see Limits
-	Trial   *Trial        // takes what the module says, in place of its log and its metrics; nil: it is no trial
+	Fuel     int64         // of all calls, with those that failed and were repeated
+	Took     time.Duration // likewise, without the wait for an instance
+	Endless  int64         // of Fuel, what calls used that did not come to an end: see Limits
+	Replaced int           // instances that were discarded because the module failed
+	Trial    *Trial        // takes what the module says, in place of its log and its metrics; nil: it is no trial
 
 	keeps   bool      // see Pool.Reserve
 	kept    *instance // with its slot
@@ -24,7 +25,13 @@ type Usage struct {
 func (u *Usage) add(fuel, extra int64, took time.Duration, err error) {
 	u.Fuel += fuel
 	u.Took += took
-	if err != nil && IsOutOfFuel(err) {
+	if err == nil {
+		return
+	}
+	if errors.As(err, new(*GuestError)) {
+		u.Replaced++
+	}
+	if IsOutOfFuel(err) {
 		u.Endless += fuel - extra
 	}
 }

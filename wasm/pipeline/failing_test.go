@@ -91,7 +91,7 @@ func TestBisectionFindsFailingRecordsOnFreshInstances(t *testing.T) {
 	if calls.started != calls.failed+1 {
 		t.Errorf("%d instances for %d failed calls: an instance was used again after a failure", calls.started, calls.failed)
 	}
-	want := engine.Outcome{In: 64, Kept: 61, Dropped: 3, Failed: 3}
+	want := engine.Outcome{In: 64, Kept: 61, Dropped: 3, Failed: 3, Replaced: calls.failed}
 	if calls.outcome != want {
 		t.Errorf("outcome %+v, want %+v", calls.outcome, want)
 	}

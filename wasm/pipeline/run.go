@@ -120,7 +120,7 @@ func (r *run) stage(s *stage) error {
 	if !s.timing.Known {
 		r.bounds = nil
 	}
-	r.outcome.Fuel, r.outcome.Took = r.use.Fuel, r.use.Took
+	r.outcome.Fuel, r.outcome.Took, r.outcome.Replaced = r.use.Fuel, r.use.Took, r.use.Replaced
 	if r.in.Trial != nil {
 		r.in.Trial.Outcome.Add(r.outcome)
 		return nil
