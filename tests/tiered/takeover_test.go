@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/tests/harness"
 )
 
@@ -29,5 +30,8 @@ func TestStatusFollowsATakeOverAtOnce(t *testing.T) {
 	if r := harness.Run(t, nil, "status", "--server", moved.URL); r.Code != 0 || strings.Contains(r.Stdout, "take-over") {
 		t.Errorf("status exits with %d and prints %s%s", r.Code, r.Stdout, r.Stderr)
 	}
-	moved.awaitRemote(perMiB + 1)
+	// Only the upload follows at once. Local records are dropped by maintenance runs.
+	moved.await("uploads its new records", func(p api.PartitionState) bool {
+		return p.Tier.RemoteEndOffset > perMiB && p.Tier.Error == ""
+	})
 }
