@@ -67,7 +67,8 @@ func writeParts(w *bufio.Writer, parts ...[]byte) error {
 }
 
 func writeJSONRecord(w *bufio.Writer, r *client.ConsumedRecord) error {
-	return recordtext.WriteJSONLine(w, recordtext.ToJSON(r))
+	line := recordtext.ToJSON(r)
+	return writeParts(w, line.AppendLine(w.AvailableBuffer()))
 }
 
 // writePretty shows one record to a person; control characters cannot reach the terminal.

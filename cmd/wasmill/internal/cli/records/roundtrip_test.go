@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/recordtext"
 	"github.com/wasmill/wasmill/core/record"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
@@ -36,6 +37,11 @@ func TestJSONReadsBackUnchanged(t *testing.T) {
 		w := bufio.NewWriter(&text)
 		if err := writeJSONRecord(w, &in); err != nil || w.Flush() != nil {
 			t.Fatal(err)
+		}
+		var reflected bytes.Buffer
+		w = bufio.NewWriter(&reflected)
+		if err := recordtext.WriteJSONLine(w, recordtext.ToJSON(&in)); err != nil || w.Flush() != nil || reflected.String() != text.String() {
+			t.Fatalf("encoding/json writes %s instead of %s: %v", &reflected, &text, err)
 		}
 		var indented bytes.Buffer
 		if err := json.Indent(&indented, text.Bytes(), "", "  "); err != nil {

@@ -2,8 +2,9 @@ package recordtext
 
 import (
 	"bufio"
-	"bytes"
+	"encoding/base64"
 	"encoding/json"
+	"strconv"
 	"unicode/utf8"
 
 	"github.com/wasmill/wasmill/core/record/recordjson"
@@ -50,7 +51,7 @@ func ToJSON(r *client.ConsumedRecord) JSON {
 // bytesToJSON shows JSON other than a string as it is, if reading it gives the same bytes: compact, and
 // neither null nor what the reader refuses. Anything else is text.
 func bytesToJSON(b []byte) (json.RawMessage, []byte) {
-	if len(b) > 0 && b[0] != '"' && string(b) != "null" && recordjson.Check(b) == nil && isCompact(b) {
+	if len(b) > 0 && b[0] != '"' && string(b) != "null" && isCompact(b) {
 		return b, nil
 	}
 	return textToJSON(b)
@@ -67,10 +68,41 @@ func textToJSON(b []byte) (json.RawMessage, []byte) {
 	return nil, b
 }
 
-// isCompact reports whether valid JSON has no blanks between its tokens, which a round trip would lose.
+// isCompact reports whether b is JSON without blanks between its tokens, which a round trip would lose.
 func isCompact(b []byte) bool {
-	var buf bytes.Buffer
-	return json.Compact(&buf, b) == nil && bytes.Equal(buf.Bytes(), b)
+	compact, ok := recordjson.Compact(b)
+	return ok && len(compact) == len(b)
+}
+
+// AppendLine appends what WriteJSONLine writes, without its reflection and its second check of the JSON.
+func (j *JSON) AppendLine(dst []byte) []byte {
+	dst = append(dst, '{')
+	if j.Topic != "" {
+		dst = append(recordjson.AppendString(append(dst, `"topic":`...), j.Topic), ',')
+	}
+	dst = strconv.AppendInt(append(dst, `"partition":`...), int64(j.Partition), 10)
+	dst = strconv.AppendInt(append(dst, `,"offset":`...), j.Offset, 10)
+	dst = append(append(dst, `,"timestamp":`...), j.Timestamp...)
+	dst = appendMember(append(dst, `,"key`...), j.Key, j.KeyB64)
+	dst = appendMember(append(dst, `,"value`...), j.Value, j.ValueB64)
+	before := `,"headers":[`
+	for _, h := range j.Headers {
+		dst = appendMember(append(append(dst, before...), `{"key`...), h.Key, h.KeyB64)
+		dst = append(appendMember(append(dst, `,"value`...), h.Value, h.ValueB64), '}')
+		before = ","
+	}
+	if len(j.Headers) > 0 {
+		dst = append(dst, ']')
+	}
+	return append(dst, "}\n"...)
+}
+
+// appendMember completes a member whose name is open.
+func appendMember(dst []byte, text json.RawMessage, binary []byte) []byte {
+	if text != nil {
+		return append(append(dst, `":`...), text...)
+	}
+	return append(base64.StdEncoding.AppendEncode(append(dst, `_b64":"`...), binary), '"')
 }
 
 func WriteJSONLine(w *bufio.Writer, v any) error {
