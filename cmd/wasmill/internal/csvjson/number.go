@@ -16,6 +16,23 @@ var (
 
 // toNumber returns a cell as a JSON number with the same digits, or null if it is blank.
 func toNumber(cell string, decimal, separator rune) (string, error) {
+	if isPlain(cell, decimal == '.' || decimal == 0 && separator == ',') {
+		return cell, nil
+	}
+	return normalize(cell, decimal, separator)
+}
+
+// isPlain reports whether a cell is already a JSON number without an exponent. Most are, and need no regular expression.
+func isPlain(cell string, mayHavePoint bool) bool {
+	whole, fraction, hasPoint := strings.Cut(strings.TrimPrefix(cell, "-"), ".")
+	return isDigits(whole) && (whole[0] != '0' || len(whole) == 1) && (!hasPoint || mayHavePoint && isDigits(fraction))
+}
+
+func isDigits(text string) bool {
+	return text != "" && !strings.ContainsFunc(text, func(c rune) bool { return c < '0' || c > '9' })
+}
+
+func normalize(cell string, decimal, separator rune) (string, error) {
 	text := strings.Replace(strings.TrimSpace(cell), "−", "-", 1)
 	if text == "" {
 		return "null", nil

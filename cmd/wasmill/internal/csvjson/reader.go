@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 )
 
 // Options describe a file. Only MaxRowBytes is required.
@@ -47,6 +46,7 @@ type Reader struct {
 	csv     *csv.Reader
 	layout  layout
 	options Options
+	members []string // the quoted name of each column, and a colon
 	numeric []bool
 	key     int // -1: none
 	time    int // -1: none
@@ -70,6 +70,11 @@ func NewReader(in io.Reader, o Options) (*Reader, error) {
 	r.csv.TrimLeadingSpace = l.padded && l.separator != '\t'
 	r.encoder = json.NewEncoder(&r.value)
 	r.encoder.SetEscapeHTML(false)
+	for _, name := range l.names {
+		r.quote(strings.ToValidUTF8(name, "\ufffd")) // it can come from a flag
+		r.members = append(r.members, r.value.String()+":")
+		r.value.Reset()
+	}
 	if l.names == nil {
 		return r, nil // the file is empty
 	}
@@ -111,7 +116,7 @@ func (r *Reader) Next() (Row, error) {
 		if err != nil {
 			return Row{}, err
 		}
-		if filled(cells) == 0 || r.layout.isHeader(cells) {
+		if extent(cells) == 0 || r.layout.isHeader(cells) {
 			continue
 		}
 		if r.options.SummaryRows != KeepSummaryRows && (line == r.layout.unitsLine || isTotal(cells)) {
@@ -170,8 +175,7 @@ func (r *Reader) convert(cells []string) (row Row, err error) {
 		}
 		r.value.WriteByte(before)
 		before = ','
-		r.quote(name)
-		r.value.WriteByte(':')
+		r.value.WriteString(r.members[column])
 		if null {
 			r.value.WriteString("null")
 			continue
@@ -191,13 +195,22 @@ func (r *Reader) convert(cells []string) (row Row, err error) {
 	return row, nil
 }
 
+// quote appends a string as encoding/json writes it.
 func (r *Reader) quote(s string) {
-	if !slices.ContainsFunc([]byte(s), func(c byte) bool { return c < ' ' || c == '"' || c == '\\' || c >= utf8.RuneSelf }) {
-		r.value.WriteByte('"')
-		r.value.WriteString(s)
-		r.value.WriteByte('"')
+	if !needsEscapes(s) {
+		r.value.Write(append(append(append(r.value.AvailableBuffer(), '"'), s...), '"'))
 		return
 	}
 	_ = r.encoder.Encode(s) // a string and a buffer cannot fail
 	r.value.Truncate(r.value.Len() - len("\n"))
+}
+
+// needsEscapes may be true for other UTF-8, if it shares its first byte with U+2028 and U+2029.
+func needsEscapes(s string) bool {
+	for i := range len(s) {
+		if c := s[i]; c < ' ' || c == '"' || c == '\\' || c == "\u2028"[0] {
+			return true
+		}
+	}
+	return false
 }

@@ -31,8 +31,8 @@ func isTotal(cells []string) bool {
 		return false
 	}
 	rest := cells[label+1:]
-	return totalLabel.MatchString(cells[label]) && filled(rest) > 0 &&
-		!slices.ContainsFunc(rest, func(cell string) bool { return !isBlank(cell) && !hasDigit(cell) })
+	return !slices.ContainsFunc(rest, func(cell string) bool { return !hasDigit(cell) && !isBlank(cell) }) && filled(rest) > 0 &&
+		totalLabel.MatchString(cells[label])
 }
 
 // unitsLine returns the line of the first row if it has only text, in columns that otherwise have only numbers.

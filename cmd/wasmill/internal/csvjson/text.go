@@ -137,6 +137,10 @@ func (l *lineEnds) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err e
 		if nDst == len(dst) {
 			return nDst, nSrc, transform.ErrShortDst
 		}
+		if n := l.copyPlain(dst[nDst:], src[nSrc:]); n > 0 {
+			nDst, nSrc = nDst+n, nSrc+n
+			continue
+		}
 		c, length := src[nSrc], 1
 		if c == '\r' || c == ctrlZ || c == byteOrderMark[0] && !l.inLine {
 			next := string(src[nSrc:min(nSrc+3, len(src))])
@@ -156,4 +160,19 @@ func (l *lineEnds) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err e
 		nDst, nSrc = nDst+1, nSrc+length
 	}
 	return nDst, nSrc, nil
+}
+
+// copyPlain copies the bytes before the first one that Transform may have to change.
+func (l *lineEnds) copyPlain(dst, src []byte) int {
+	const lookAhead = 512 // bounds the search if one of these bytes is frequent
+	src = src[:min(len(src), len(dst), lookAhead)]
+	for _, c := range [...]byte{'\r', ctrlZ, byteOrderMark[0]} {
+		if i := bytes.IndexByte(src, c); i >= 0 {
+			src = src[:i]
+		}
+	}
+	if len(src) > 0 {
+		l.inLine = src[len(src)-1] != '\n'
+	}
+	return copy(dst, src)
 }
