@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import concurrent.futures
+import dataclasses
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -62,6 +64,36 @@ def test_exception_in_the_block_flushes(client: wasmill.Client) -> None:
         written = producer.send(1)
         raise KeyError
     assert written.result(0) == wasmill.Place(0, 0)
+
+
+def test_futures_work_before_and_after_the_write(client: wasmill.Client) -> None:
+    called: list[object] = []
+    with pytest.raises(wasmill.PartlyFailed), client.producer("t", linger=FOREVER) as producer:
+        watched, cancelled, unused = (producer.send(n) for n in range(3))
+        failed = producer.send(3, partition=9)
+        watched.add_done_callback(lambda future: called.append(future.result()))
+        assert cancelled.cancel() and not watched.done()
+    assert concurrent.futures.wait([watched, unused, failed], timeout=0).not_done == set()
+    assert (called, unused.result(0), cancelled.cancelled()) == ([wasmill.Place(0, 0)], wasmill.Place(0, 2), True)
+    assert isinstance(failed.exception(0), wasmill.WasmillError)
+
+
+@pytest.mark.parametrize("limits", [{}, {"batch_bytes": 20_000}, {"buffer_bytes": 20_000}])
+def test_each_future_has_the_place_of_its_record(broker: Broker, client: wasmill.Client, limits: dict[str, int]) -> None:
+    count = 12_000  # more than a request may have
+
+    async def send() -> list[wasmill.Place | None]:
+        async with wasmill.AsyncClient(broker.url) as other, other.producer("t", linger=FOREVER, **limits) as producer:
+            futures = [await producer.send(count + n) for n in range(count)]
+        return [future.result() for future in futures]
+
+    with client.producer("t", linger=FOREVER, **limits) as producer:
+        futures = [producer.send(n) for n in range(count)]
+    places = [future.result(0) for future in futures] + asyncio.run(send())
+    assert places == [wasmill.Place(0, n) for n in range(2 * count)]
+    records = list(client.consume("t", max_bytes=10_000))
+    assert [(r.offset, r.json()) for r in records] == [(n, n) for n in range(2 * count)]
+    assert records[-1] == dataclasses.replace(records[-1]) and isinstance(records[-1], wasmill.Record)
 
 
 def test_close_flushes(client: wasmill.Client) -> None:

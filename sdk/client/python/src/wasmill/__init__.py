@@ -12,8 +12,21 @@ from ._producer import AsyncProducer
 from ._queue import AsyncQueue, Delivery
 from ._records import Place, Record, Value
 from ._security import AsyncSecurity
-from ._sync import Client, Connectors, Consumer, Group, Links, Producer, Queue, Security, Sinks, TransactionalProducer
+from ._sync import (
+    Client,
+    Connectors,
+    Consumer,
+    Group,
+    Links,
+    Producer,
+    Queue,
+    Security,
+    Sinks,
+    TransactionalProducer,
+    Transforms,
+)
 from ._transaction import AsyncTransactionalProducer, Transaction
+from ._transforms import AsyncTransforms
 
 __all__ = [
     "AsyncClient",
@@ -26,6 +39,7 @@ __all__ = [
     "AsyncSecurity",
     "AsyncSinks",
     "AsyncTransactionalProducer",
+    "AsyncTransforms",
     "Client",
     "Connectors",
     "Consumer",
@@ -43,6 +57,7 @@ __all__ = [
     "Transaction",
     "TransactionAborted",
     "TransactionalProducer",
+    "Transforms",
     "Value",
     "WasmillError",
 ]

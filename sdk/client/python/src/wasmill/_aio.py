@@ -20,6 +20,7 @@ from ._queue import AsyncQueue
 from ._records import Record, Value, decode, encode
 from ._security import AsyncSecurity
 from ._transaction import AsyncTransactionalProducer
+from ._transforms import AsyncTransforms
 from ._transport import NO_CONTENT, Transport, segment
 
 
@@ -197,6 +198,10 @@ class AsyncClient:
     def queue(self, name: str) -> AsyncQueue:
         """The work queue of that name; its `set` makes it."""
         return AsyncQueue(self._transport, name)
+
+    def transforms(self) -> AsyncTransforms:
+        """The calls for modules and write pipelines."""
+        return AsyncTransforms(self._transport)
 
     def links(self) -> AsyncLinks:
         """The calls for links, which copy topics from another cluster."""

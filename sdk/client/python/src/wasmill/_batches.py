@@ -2,71 +2,102 @@
 
 from __future__ import annotations
 
-import functools
+import itertools
 import json
 import struct
 from collections.abc import Iterator, Mapping
 from datetime import datetime, timedelta, timezone
-from typing import Any
+from typing import Any, NamedTuple
 
 import google_crc32c
 
-from ._records import Record
+from ._records import Record, Unfrozen
 
-# Base offset, length, checksum, attributes, base timestamp, max timestamp and record count.
-_HEADER = struct.Struct(">qi5xIH4xqq14xi")
-_LENGTH_END, _CHECKSUM_END = 12, 21
+_PREFIX = struct.Struct(">qi5xI")  # base offset, length and checksum
+_HEADER = struct.Struct(">H4xqq14xi")  # attributes, base timestamp, max timestamp and record count
+_LENGTH_END = 12
 _CODEC, _LOG_APPEND_TIME, _CONTROL = 0x07, 0x08, 0x20
 _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 
 
-def decode_fetch(body: bytes, topic: str, offsets: Mapping[int, int]) -> tuple[list[dict[str, Any]], list[Record]] | None:
+class _Batch(NamedTuple):
+    partition: int
+    base_offset: int
+    data: bytes  # what the checksum covers
+
+
+def decode_fetch(
+    body: bytes, topic: str, offsets: Mapping[int, int]
+) -> tuple[list[dict[str, Any]], Iterator[Record]] | None:
     """The partitions and records of the response to a fetch from `offsets`.
 
-    Returns None if a partition failed, or if a batch is damaged, truncated or compressed.
+    Returns None if a partition failed, or if a batch is damaged, truncated or compressed. Records are decoded on demand,
+    because the garbage collector would otherwise scan each one several times.
     """
     try:
         at = 4 + int.from_bytes(body[:4], "little")
         partitions = json.loads(body[4:at])["partitions"]
         if [p["partition"] for p in partitions if "error" not in p] != list(offsets):
             return None
-        records: list[Record] = []
+        batches = []
         for p in partitions:
             end = at + p["length"]
             while at < end:
-                size = _LENGTH_END + _HEADER.unpack_from(body, at)[1]
-                records += _decode_batch(body[at : at + size], topic, p["partition"], offsets[p["partition"]])
-                at += size
-        return (partitions, records) if at == len(body) else None
+                base_offset, length, checksum = _PREFIX.unpack_from(body, at)
+                data, at = body[at + _PREFIX.size : at + _LENGTH_END + length], at + _LENGTH_END + length
+                attributes = _HEADER.unpack_from(data)[0]
+                if google_crc32c.value(data) != checksum or attributes & _CODEC:
+                    return None
+                if not attributes & _CONTROL:
+                    batches.append(_Batch(p["partition"], base_offset, data))
     except (ValueError, LookupError, TypeError, struct.error):
         return None
+    records = itertools.chain.from_iterable(_decode_batch(topic, b, offsets[b.partition]) for b in batches)
+    return (partitions, records) if at == len(body) else None
 
 
-def _decode_batch(batch: bytes, topic: str, partition: int, start: int) -> Iterator[Record]:
-    """Verifies a batch and yields its records from offset `start`."""
-    base_offset, length, checksum, attributes, base_time, max_time, count = _HEADER.unpack_from(batch)
-    if len(batch) != _LENGTH_END + length or google_crc32c.value(batch[_CHECKSUM_END:]) != checksum:
-        raise ValueError("the batch is damaged")
-    if attributes & _CONTROL:
-        return
-    if attributes & _CODEC:
-        raise ValueError("the batch is compressed")
-    at = _HEADER.size
+def _decode_batch(topic: str, batch: _Batch, start: int) -> Iterator[Record]:
+    """Yields the records of a verified batch from offset `start`."""
+    partition, base_offset, data = batch
+    attributes, base_time, max_time, count = _HEADER.unpack_from(data)
+    at, last_delta, timestamp = _HEADER.size, 0, _time(max_time if attributes & _LOG_APPEND_TIME else base_time)
+    # Short varints are decoded in place, because calls would take half of a consumer's time.
     for _ in range(count):
-        _, at = _varint(batch, at)  # the length, which the attributes follow
-        time_delta, at = _varint(batch, at + 1)
-        offset_delta, at = _varint(batch, at)
-        key, at = _bytes(batch, at)
-        value, at = _bytes(batch, at)
-        header_count, at = _varint(batch, at)
-        headers = []
-        for _ in range(header_count):
-            name, at = _bytes(batch, at)
-            content, at = _bytes(batch, at)
-            headers.append(((name or b"").decode(errors="surrogateescape"), content))
-        if (offset := base_offset + offset_delta) >= start:
-            timestamp = _time(max_time if attributes & _LOG_APPEND_TIME else base_time + time_delta)
-            yield Record(topic, partition, offset, timestamp, key, value, headers)
+        while data[at] > 0x7F:  # the length, which the attributes follow
+            at += 1
+        if (low := data[at + 2]) <= 0x7F:
+            time_delta, at = (low >> 1) ^ -(low & 1), at + 3
+        else:
+            time_delta, at = _varint(data, at + 2)
+        if time_delta != last_delta and not attributes & _LOG_APPEND_TIME:
+            last_delta, timestamp = time_delta, _time(base_time + time_delta)
+        if (low := data[at]) <= 0x7F:
+            offset, at = base_offset + (low >> 1), at + 1
+        elif (high := data[at + 1]) <= 0x7F:
+            offset, at = base_offset + high * 0x40 + (low >> 1) - 0x40, at + 2
+        else:
+            offset, at = _varint(data, at)
+            offset += base_offset
+        key, at = _bytes(data, at)
+        value, at = _bytes(data, at)
+        if data[at]:
+            headers, at = _headers(data, at)
+        else:
+            headers, at = [], at + 1
+        if offset >= start:
+            record: Any = Unfrozen(topic, partition, offset, timestamp, key, value, headers)
+            record.__class__ = Record
+            yield record
+
+
+def _headers(data: bytes, at: int) -> tuple[list[tuple[str, bytes | None]], int]:
+    count, at = _varint(data, at)
+    headers = []
+    for _ in range(count):
+        name, at = _bytes(data, at)
+        content, at = _bytes(data, at)
+        headers.append(((name or b"").decode(errors="surrogateescape"), content))
+    return headers, at
 
 
 def _varint(data: bytes, at: int) -> tuple[int, int]:
@@ -81,11 +112,19 @@ def _varint(data: bytes, at: int) -> tuple[int, int]:
 
 
 def _bytes(data: bytes, at: int) -> tuple[bytes | None, int]:
+    low = data[at]
+    if low & 1:  # a negative length
+        return None, _varint(data, at)[1] if low > 0x7F else at + 1
+    if low <= 0x7F:
+        end = at + 1 + (low >> 1)
+        return data[at + 1 : end], end
+    if (high := data[at + 1]) <= 0x7F:
+        end = at + 2 + (high << 6) + (low >> 1) - 0x40
+        return data[at + 2 : end], end
     size, at = _varint(data, at)
-    return (None, at) if size < 0 else (data[at : at + size], at + size)
+    return data[at : at + size], at + size
 
 
-@functools.lru_cache(maxsize=1)  # consecutive records often have the same timestamp
 def _time(milliseconds: int) -> datetime | None:
     try:
         return None if milliseconds == -1 else _EPOCH + timedelta(milliseconds=milliseconds)

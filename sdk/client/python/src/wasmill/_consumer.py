@@ -102,7 +102,7 @@ class AsyncConsumer:
 
     def _give(self, page: Page) -> Iterator[Record]:
         ends = {p["partition"]: p["next_offset"] for p in page.partitions}
-        self._next = offsets = ends | {r.partition: r.offset for r in reversed(page.records)}
+        self._next = offsets = ends | page.starts
         for record in page.records:
             offsets[record.partition] = record.offset + 1
             yield record

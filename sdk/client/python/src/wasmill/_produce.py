@@ -17,6 +17,8 @@ Outcome = Place | RecordRejected | WasmillError | None
 # Errors with which a whole request is refused, before any write, because of its size or of single records.
 _SPLITTABLE = ("MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE", "HTTP_413", "INVALID_TIMESTAMP", "INVALID_JSON")
 
+_new_tuple = tuple.__new__  # twice as fast as the constructor of a NamedTuple
+
 
 class _Request:
     """A produce request whose attempts share an idempotency key."""
@@ -92,7 +94,7 @@ def _failures(answer: dict[str, Any]) -> list[WasmillError]:
 
 
 def _outcomes(answer: dict[str, Any]) -> list[Outcome]:
-    outcomes: list[Outcome] = [None if place is None else Place(**place) for place in answer["records"]]
+    outcomes: list[Outcome] = [p and _new_tuple(Place, (p["partition"], p["offset"])) for p in answer["records"]]
     for r in answer.get("rejected", ()):
         outcomes[r["index"]] = RecordRejected(r["message"], r["code"], r.get("module", ""))
     failures = _failures(answer)

@@ -3,28 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
+from collections import deque
 from collections.abc import Mapping
-from concurrent.futures import Future, InvalidStateError
 from dataclasses import dataclass
 from datetime import datetime
 from types import TracebackType
-from typing import NamedTuple
 
+from ._chunk import MAX_RECORDS, Chunk
 from ._errors import PartlyFailed, WasmillError, log
 from ._produce import Outcome, produce_batch
 from ._records import Place, Value, encode
 from ._transport import Transport
-
-MAX_RECORDS = 10_000  # of a request
-
-
-Written = asyncio.Future[Place | None] | Future[Place | None]
-
-
-class _Waiting(NamedTuple):
-    line: bytes
-    written: Written
 
 
 @dataclass
@@ -46,8 +35,8 @@ class AsyncProducer:
         self._linger = linger
         self._batch_bytes = batch_bytes
         self._buffer_bytes = buffer_bytes
-        self._waiting: list[_Waiting] = []
-        self._in_flight: list[_Waiting] = []
+        self._waiting: deque[Chunk] = deque()
+        self._in_flight: list[Chunk] = []
         self._bytes = 0  # of what waits, and of what is being sent
         self._room = asyncio.Event()  # set when _bytes has decreased
         self._due = asyncio.Event()  # a batch is full, or somebody waits for what is not
@@ -69,15 +58,25 @@ class AsyncProducer:
         The future is where the record is written, None if a transform dropped or routed it. It fails with RecordRejected, or
         with the WasmillError for which the record is not written. Who does not look at it learns from flush.
         """
-        written: asyncio.Future[Place | None] = asyncio.get_running_loop().create_future()
-        await self.put(encode(value, key, headers, timestamp, partition), written)
+        line = encode(value, key, headers, timestamp, partition)
+        size = len(line)
+        if self._bytes + size > self._buffer_bytes:
+            await self._wait_for_room(size)
+        chunk = self._waiting[-1] if self._waiting else Chunk()
+        index = len(chunk.lines)
+        if index and (chunk.size + size > self._batch_bytes or index == MAX_RECORDS):
+            chunk, index = Chunk(), 0
+        written: asyncio.Future[Place | None] = asyncio.Future()
+        chunk.futures[index] = written
+        chunk.lines.append(line)
+        chunk.size += size
+        if index == 0:
+            self._enqueue(chunk)
+        else:
+            self._bytes += size
+        if self._bytes >= self._batch_bytes or index + 1 == MAX_RECORDS:
+            self._due.set()
         return written
-
-    async def put(self, line: bytes, written: Written) -> None:
-        """send for a record that is encoded, whose future is there already."""
-        if self._lacks_room(len(line)):
-            await self._wait_for_room(len(line))
-        self._enqueue(line, written)
 
     async def _wait_for_room(self, size: int) -> None:
         while self._lacks_room(size):
@@ -85,10 +84,10 @@ class AsyncProducer:
             self._room.clear()
             await self._room.wait()
 
-    def _enqueue(self, line: bytes, written: Written) -> None:
-        self._waiting.append(_Waiting(line, written))
-        self._bytes += len(line)
-        if self._bytes >= self._batch_bytes or len(self._waiting) >= MAX_RECORDS:
+    def _enqueue(self, chunk: Chunk, full: bool = False) -> None:
+        self._waiting.append(chunk)
+        self._bytes += chunk.size
+        if full or self._bytes >= self._batch_bytes:
             self._due.set()
         if self._sender is None:
             self._sender = asyncio.create_task(self._send_all())
@@ -129,8 +128,8 @@ class AsyncProducer:
                 await self._due.wait()
                 timer.cancel()
             self._in_flight = self._next_batch()
-            outcomes = await produce_batch(self._transport, self._topic, [w.line for w in self._in_flight])
-            self._complete(list(zip(self._in_flight, outcomes, strict=True)))
+            lines = [line for chunk in self._in_flight for line in chunk.lines]
+            self._complete(await produce_batch(self._transport, self._topic, lines))
         self._sender, self._flushing = None, False
         self._due.clear()
 
@@ -141,36 +140,35 @@ class AsyncProducer:
         cause = asyncio.CancelledError() if sender.cancelled() else sender.exception()
         error = WasmillError("PRODUCER_STOPPED", f"the producer stopped before the record was acknowledged: {cause!r}")
         error.__cause__ = cause
-        pending, self._waiting = self._in_flight + self._waiting, []
+        self._in_flight += self._waiting
+        self._waiting.clear()
         self._sender, self._flushing = None, False
-        self._complete([(w, error) for w in pending])
+        self._complete([error] * sum(len(chunk.lines) for chunk in self._in_flight))
 
-    def _next_batch(self) -> list[_Waiting]:
-        size = 0
-        for n, w in enumerate(self._waiting):
-            size += len(w.line)
-            if n == MAX_RECORDS or (n > 0 and size > self._batch_bytes):
-                batch, self._waiting = self._waiting[:n], self._waiting[n:]
+    def _next_batch(self) -> list[Chunk]:
+        batch: list[Chunk] = []
+        size = records = 0
+        while self._waiting:
+            size, records = size + self._waiting[0].size, records + len(self._waiting[0].lines)
+            if batch and (size > self._batch_bytes or records > MAX_RECORDS):
                 return batch
+            batch.append(self._waiting.popleft())
         self._due.clear()
-        batch, self._waiting = self._waiting, []
         return batch
 
-    def _complete(self, outcomes: list[tuple[_Waiting, Outcome]]) -> None:
-        self._in_flight = []
-        self._bytes -= sum(len(w.line) for w, _ in outcomes)
+    def _complete(self, outcomes: list[Outcome]) -> None:
+        """Ends the records in flight."""
+        chunks, self._in_flight = self._in_flight, []
+        self._bytes -= sum(chunk.size for chunk in chunks)
         self._room.set()
-        for w, outcome in outcomes:
-            with contextlib.suppress(InvalidStateError, asyncio.InvalidStateError):  # the caller cancelled the future
-                if isinstance(outcome, Exception):
-                    self._count_failure(outcome)
-                    w.written.set_exception(outcome)
-                    w.written.exception()  # no warning for those who look at flush alone
-                else:
-                    w.written.set_result(outcome)
+        self._count_failures([outcome for outcome in outcomes if isinstance(outcome, Exception)])
+        end = 0
+        for chunk in chunks:
+            begin, end = end, end + len(chunk.lines)
+            chunk.complete(outcomes[begin:end])
 
-    def _count_failure(self, error: Exception) -> None:
-        self._failures.count += 1
-        if self._failures.first is None:
-            self._failures.first = error
-            log.warning("a record for topic %s failed; flush() reports the total: %s", self._topic, error)
+    def _count_failures(self, errors: list[Exception]) -> None:
+        self._failures.count += len(errors)
+        if errors and self._failures.first is None:
+            self._failures.first = errors[0]
+            log.warning("a record for topic %s failed; flush() reports the total: %s", self._topic, errors[0])

@@ -6,7 +6,7 @@ import functools
 import json
 import re
 import time
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from ._batches import decode_fetch
@@ -27,11 +27,13 @@ class Page(NamedTuple):
     """The result of a fetch."""
 
     partitions: list[dict[str, Any]]
-    records: list[Record]
+    records: Iterable[Record]
+    starts: dict[int, int]  # by partition with records: an offset from which a fetch returns all of them
 
     @classmethod
     def of(cls, topic: str, response: dict[str, Any]) -> Page:
-        return cls(response["partitions"], [decode(topic, r) for r in response["records"]])
+        starts = {r["partition"]: r["offset"] for r in reversed(response["records"])}
+        return cls(response["partitions"], [decode(topic, r) for r in response["records"]], starts)
 
 
 def next_position(partitions: list[dict[str, Any]]) -> str:
@@ -110,7 +112,7 @@ class TopicReader:
                 raise
             return None
         decoded = decode_fetch(body, self._topic, offsets)
-        return Page(*decoded) if decoded and next_position(decoded[0]) != next_position(self._last) else None
+        return Page(*decoded, offsets) if decoded and next_position(decoded[0]) != next_position(self._last) else None
 
     def _wanted(self, offsets: Mapping[int, int | str]) -> list[dict[str, Any]]:
         size = max(self._max_bytes // len(offsets), min(self._max_bytes, MIN_PARTITION_BYTES))

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import base64
 import contextlib
+import functools
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, cast
+
+import orjson
 
 Value = bytes | str | Mapping[str, Any] | Sequence[Any] | int | float | bool | None
 """What a key, value or header can be given as: bytes as they are, text in UTF-8, anything else as JSON, None for none."""
@@ -49,19 +52,37 @@ class Record:
         return (self.value or b"").decode()
 
 
-def _member(name: str, value: Value) -> tuple[str, Any]:
-    """The member by which a key or value goes into JSON so that the record gets exactly its bytes."""
-    if not isinstance(value, bytes | bytearray | memoryview):
-        return name, value
-    raw = bytes(value)
-    try:
-        return name, raw.decode()
-    except UnicodeDecodeError:
-        return name + "_b64", base64.b64encode(raw).decode()
+@dataclass(slots=True)
+class Unfrozen:
+    """Becomes a Record when that is assigned to its `__class__`. A frozen dataclass is several times slower to fill."""
+
+    topic: str
+    partition: int
+    offset: int
+    timestamp: datetime | None
+    key: bytes | None
+    value: bytes | None
+    headers: list[tuple[str, bytes | None]]
 
 
-def _header_name(name: str) -> tuple[str, Any]:
-    return _member("key", name.encode(errors="surrogateescape") if isinstance(name, str) else name)
+def _put(members: dict[str, Any], name: str, value: Value) -> dict[str, Any]:
+    """Adds the member by which a key or value goes into JSON so that the record gets exactly its bytes."""
+    if type(value) is str:
+        members[name] = value
+    elif type(value) is bytes:
+        try:
+            members[name] = value.decode()
+        except UnicodeDecodeError:
+            members[name + "_b64"] = base64.b64encode(value).decode()
+    elif isinstance(value, bytes | bytearray | memoryview):
+        _put(members, name, memoryview(value).tobytes())
+    else:  # orjson would write NaN as null, and refuse large integers
+        members[name] = orjson.Fragment(_json.encode(value).encode())
+    return members
+
+
+def _encode_header(name: str, value: Value) -> dict[str, Any]:
+    return _put(_put({}, "key", name.encode(errors="surrogateescape") if isinstance(name, str) else name), "value", value)
 
 
 def encode(
@@ -72,16 +93,19 @@ def encode(
     partition: int | None = None,
 ) -> bytes:
     """One line of a produce request."""
-    line = dict([_member("value", value)])
+    line = _put({}, "value", value)
     if key is not None:
-        line.update([_member("key", key)])
+        _put(line, "key", key)
     if headers:
-        line["headers"] = [dict([_header_name(name), _member("value", v)]) for name, v in headers.items()]
+        line["headers"] = [_encode_header(name, v) for name, v in headers.items()]
     if timestamp is not None:
         line["timestamp"] = round(timestamp.timestamp() * 1000)
     if partition is not None:
         line["partition"] = partition
-    return _json.encode(line).encode() + b"\n"
+    try:
+        return orjson.dumps(line) + b"\n"  # a copy, because the result of orjson keeps a buffer of kilobytes
+    except orjson.JSONEncodeError as e:
+        raise ValueError(f"cannot encode the record: {e}") from e
 
 
 def _bytes(fetched: dict[str, Any], name: str) -> bytes | None:
@@ -92,6 +116,7 @@ def _bytes(fetched: dict[str, Any], name: str) -> bytes | None:
     return None if encoded is None else base64.b64decode(encoded)
 
 
+@functools.lru_cache(maxsize=1)  # consecutive records often have the same timestamp
 def _time(value: str | int | None) -> datetime | None:
     if isinstance(value, str):
         with contextlib.suppress(ValueError):
@@ -105,12 +130,14 @@ def _header(fetched: dict[str, Any]) -> tuple[str, bytes | None]:
 
 def decode(topic: str, fetched: dict[str, Any]) -> Record:
     """A record of a fetch that asked for text."""
-    return Record(
+    record: Any = Unfrozen(
         topic,
         fetched["partition"],
         fetched["offset"],
         _time(fetched["timestamp"]),
         _bytes(fetched, "key"),
         _bytes(fetched, "value"),
-        [_header(h) for h in fetched.get("headers", ())],
+        [_header(h) for h in fetched["headers"]] if fetched.get("headers") else [],
     )
+    record.__class__ = Record
+    return cast("Record", record)

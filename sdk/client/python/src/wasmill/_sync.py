@@ -17,6 +17,7 @@ from types import TracebackType
 from typing import Any, ParamSpec, TypeVar
 
 from ._aio import AsyncClient
+from ._chunk import MAX_RECORDS, Chunk, LazyFuture
 from ._connectors import AsyncConnectors, AsyncLinks, AsyncSinks
 from ._consumer import AsyncConsumer
 from ._credentials import File, TokenSource
@@ -27,6 +28,7 @@ from ._queue import AsyncQueue, Delivery
 from ._records import Place, Record, Value, encode
 from ._security import AsyncSecurity
 from ._transaction import AsyncTransactionalProducer, Transaction
+from ._transforms import AsyncTransforms
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -263,6 +265,10 @@ class Client:
         """The work queue of that name; its `set` makes it."""
         return Queue(self._loop, self._client.queue(name))
 
+    def transforms(self) -> Transforms:
+        """The calls for modules and write pipelines."""
+        return Transforms(self._loop, self._client.transforms())
+
     def links(self) -> Links:
         """The calls for links, which copy topics from another cluster."""
         return Links(self._loop, self._client.links())
@@ -283,13 +289,12 @@ class Client:
 class Producer:
     """AsyncProducer for threads. Safe for concurrent use."""
 
-    _TOGETHER = 500  # records that go to the event loop at once: each time costs as much as encoding a dozen
-
     def __init__(self, loop: _Loop, producer: AsyncProducer, linger: float):
         self._loop = loop
         self._producer = producer
         self._linger = linger
-        self._kept: list[tuple[bytes, Future[Place | None]]] = []
+        self._kept = Chunk()  # the event loop gets many records at once, because waking it is expensive
+        self._chunk_bytes = min(producer._batch_bytes, producer._buffer_bytes)
         self._closed = False
         self._mutex = threading.Lock()  # covers _kept and _closed
 
@@ -304,27 +309,36 @@ class Producer:
     ) -> Future[Place | None]:
         """Hands over a record; waits only while the buffer is full. For the future see AsyncProducer.send."""
         line = encode(value, key, headers, timestamp, partition)
-        written: Future[Place | None] = Future()
-        with self._mutex:
-            if self._closed or not self._loop.running:
-                raise RuntimeError(_CLOSED)
-            self._kept.append((line, written))
-            kept = len(self._kept)
-            if kept == 1:
-                self._loop.loop.call_soon_threadsafe(self._loop.loop.call_later, self._linger, self._pass_on)
-        if kept >= self._TOGETHER or self._producer._lacks_room(0):
-            self._loop.run(self._after_kept(lambda: self._producer._wait_for_room(0)))
-        return written
+        while True:
+            with self._mutex:
+                if self._closed or not self._loop.running:
+                    raise RuntimeError(_CLOSED)
+                chunk = self._kept
+                index, size = len(chunk.lines), chunk.size + len(line)
+                fits = index == 0 or size <= self._chunk_bytes and index < MAX_RECORDS
+                if fits and not self._producer._lacks_room(size):
+                    if index == 0:
+                        self._pass_on_after(self._linger if size < self._chunk_bytes else 0)
+                    chunk.lines.append(line)
+                    chunk.size = size
+                    return LazyFuture(chunk, index)
+            self._make_room(len(line))
 
-    def _pass_on(self) -> None:
+    def _make_room(self, size: int) -> None:
+        self._loop.run(self._after_kept(lambda: self._producer._wait_for_room(size), full=True))
+
+    def _pass_on_after(self, delay: float) -> None:
+        self._loop.loop.call_soon_threadsafe(self._loop.loop.call_later, delay, self._pass_on, False)
+
+    def _pass_on(self, full: bool = False) -> None:
         """Runs in the event loop. It never waits, so an interrupt cannot lose records between the two buffers."""
         with self._mutex:
-            kept, self._kept = self._kept, []
-        for line, written in kept:
-            self._producer._enqueue(line, written)
+            if self._kept.lines:
+                self._producer._enqueue(self._kept, full)
+                self._kept = Chunk()
 
-    async def _after_kept(self, step: Callable[[], Coroutine[Any, Any, None]]) -> None:
-        self._pass_on()
+    async def _after_kept(self, step: Callable[[], Coroutine[Any, Any, None]], full: bool = False) -> None:
+        self._pass_on(full)
         await step()
 
     def _close(self) -> None:
@@ -455,6 +469,19 @@ class Queue:
     def __iter__(self) -> Iterator[Delivery]:
         while True:
             yield from self.receive()
+
+
+class Transforms:
+    """AsyncTransforms for threads. Safe for concurrent use."""
+
+    def __init__(self, loop: _Loop, transforms: AsyncTransforms):
+        self.push_module = loop.blocking(transforms.push_module)
+        self.modules = loop.blocking(transforms.modules)
+        self.module = loop.blocking(transforms.module)
+        self.delete_module = loop.blocking(transforms.delete_module)
+        self.set_pipeline = loop.blocking(transforms.set_pipeline)
+        self.pipeline = loop.blocking(transforms.pipeline)
+        self.delete_pipeline = loop.blocking(transforms.delete_pipeline)
 
 
 class Connectors:

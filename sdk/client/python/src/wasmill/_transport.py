@@ -13,6 +13,7 @@ from typing import Any, NamedTuple, TypeVar
 from urllib.parse import quote, unquote, urljoin, urlsplit
 
 import aiohttp
+import orjson
 
 from ._credentials import Authorization, CredentialOptions, Credentials
 from ._errors import WasmillError
@@ -83,7 +84,7 @@ def _parse(status: int, headers: Mapping[str, str], raw: bytes, expect: str, aut
     if auth and status >= 300:
         raw = auth.redact(raw)
     try:
-        body = json.loads(raw)
+        body = (orjson if expect == "records" else json).loads(raw)  # orjson rounds the large integers of settings
     except ValueError:
         body = None
     if status == 204 and expect in ("", NO_CONTENT):
