@@ -17,7 +17,7 @@ if [ -z "$clang" ]; then
     exit 1
 fi
 
-flags="--target=wasm32-unknown-unknown -std=c11 -O2 -Wall -Wextra -Werror -nostdlib -ffreestanding -mbulk-memory -msimd128 -Wl,--no-entry -Wl,--strip-all -Wl,-z,stack-size=65536"
+flags="--target=wasm32-unknown-unknown -std=c11 -O2 -Wall -Wextra -Werror -nostdlib -ffreestanding -mbulk-memory -msimd128 -mmutable-globals -Wl,--no-entry -Wl,--strip-all -Wl,--stack-first -Wl,-z,stack-size=1048576 -Wl,--export=__stack_pointer"
 
 for source in examples/*/*.c conformance/*.c; do
     name=${source%.c}

@@ -57,6 +57,8 @@ func TestVectors(t *testing.T) {
 	conformance.Mirror(t, os.DirFS("../spec/vectors"), guest(t, "conformance/mirror.wasm"))
 }
 
+func TestStack(t *testing.T) { conformance.Stack(t, guest(t, "conformance/stack.wasm")) }
+
 func TestPanic(t *testing.T) {
 	conformance.Panic(t, guest(t, "conformance/panic.wasm"), "assertion failed: wm_is_null(r->value) at conformance/panic.c:7")
 }

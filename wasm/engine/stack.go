@@ -2,6 +2,7 @@ package engine
 
 import (
 	"errors"
+	"fmt"
 	"reflect"
 
 	"github.com/tetratelabs/wazero/api"
@@ -67,12 +68,25 @@ func (s *stack) take() error {
 	return nil
 }
 
+// overflowedLinearStack reports whether the stack that Rust and C keep at the start of the module's memory has grown below
+// address 0. The trap only says that an access was out of bounds.
+func (in *instance) overflowedLinearStack(trap error) bool {
+	if firstLine(trap) != "out of bounds memory access" { // wazero does not export its errors
+		return false
+	}
+	pointer := in.mod.ExportedGlobal("__stack_pointer")
+	return pointer != nil && pointer.Type() == api.ValueTypeI32 && api.DecodeI32(pointer.Get()) < 0
+}
+
 // enter calls a function of the module.
 func (in *instance) enter(f *function, stack []uint64) error {
 	tank := &in.call.tank
 	tank.stack.of = f
 	err := f.CallWithStack(in.ctx, stack)
 	tank.leaveTurn()
+	if err != nil && in.overflowedLinearStack(err) {
+		return fmt.Errorf("%w\n%w", errStackOverflow, err) // the trap has the running functions
+	}
 	if err == nil && f.stackBytes() > mostStack { // whether it was noticed before must not decide
 		return errStackOverflow
 	}
