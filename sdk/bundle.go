@@ -22,13 +22,15 @@ func (p *Project) isScript() bool {
 // Output returns the path of the file to upload. Call it after RunBuild, which decides whether a script needs a bundle.
 func (p *Project) Output() string {
 	if p.bundled {
-		return p.Path(filepath.Join("dist", filepath.Base(p.Name)+".js"))
+		return p.Path(p.bundleFile())
 	}
 	return p.Path(p.Module)
 }
 
-// bundle compiles the script and its imports into one file. A .js file without imports is uploaded unchanged, so that
-// errors refer to its own lines.
+func (p *Project) bundleFile() string { return filepath.Join("dist", filepath.Base(p.Name)+".js") }
+
+// bundle compiles the script and its imports into one file with a source map. A .js file without imports is uploaded
+// unchanged.
 func (p *Project) bundle(out io.Writer) error {
 	p.bundled = false
 	dir, err := filepath.Abs(p.dir)
@@ -39,14 +41,18 @@ func (p *Project) bundle(out io.Writer) error {
 		return err
 	}
 	result := esbuild.Build(esbuild.BuildOptions{
-		AbsWorkingDir: dir,
-		EntryPoints:   []string{filepath.Join(dir, p.Module)},
-		Bundle:        true,
-		Metafile:      true,
-		Format:        esbuild.FormatESModule,
-		Target:        esbuild.ES2023,
-		Platform:      esbuild.PlatformBrowser, // selects the builds of packages that need no Node.js modules
-		Define:        map[string]string{"global": "globalThis", "process.env.NODE_ENV": `"production"`},
+		AbsWorkingDir:  dir,
+		EntryPoints:    []string{filepath.Join(dir, p.Module)},
+		Outfile:        p.bundleFile(),
+		Sourcemap:      esbuild.SourceMapInline,
+		SourcesContent: esbuild.SourcesContentExclude,
+		Bundle:         true,
+		Metafile:       true,
+		Format:         esbuild.FormatESModule,
+		Target:         esbuild.ES2023,
+		Supported:      map[string]bool{"from-base64": true}, // imported bytes are then decoded by native code
+		Platform:       esbuild.PlatformBrowser,              // selects the builds of packages that need no Node.js modules
+		Define:         map[string]string{"global": "globalThis", "process.env.NODE_ENV": `"production"`},
 	})
 	if len(result.Errors) > 0 {
 		if p.isStandalone(dir) {

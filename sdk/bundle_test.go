@@ -40,14 +40,21 @@ func buildScript(t *testing.T, lang string, files map[string]string) (*sdk.Proje
 
 func TestScriptsAreBundled(t *testing.T) {
 	if testing.Short() {
-		t.Skip("compiles the JavaScript engine four times")
+		t.Skip("compiles the JavaScript engine several times")
 	}
 	for name, c := range map[string]struct {
 		lang, output, want string
 		files              map[string]string
 	}{
-		"no imports": {"js", "my.js", "a", nil},
-		"template":   {"typescript", "dist/my.js", "a", nil},
+		"no imports": {"js", "my.js", "", nil},
+		"template":   {"typescript", "dist/my.js", "", nil},
+		"data files": {"js", "dist/my.js", "Paris x,y 3000000 255", map[string]string{
+			"my.js": `import codes from "./codes.json";
+				import text from "./a.csv" with { type: "text" };
+				import table from "./geo.bin" with { type: "bytes" };
+				export const transform = (r, out) => out.keepValue([codes[r.value], text, table.length, table.at(-1)].join(" "))`,
+			"codes.json": `{"a": "Paris"}`, "a.csv": "x,y", "geo.bin": strings.Repeat("\xff", 3_000_000),
+		}},
 		"package": {"js", "dist/my.js", "A", map[string]string{
 			"my.js":                        `import up from "up"; export const transform = (r, out) => out.keepValue(up(r.value))`,
 			"node_modules/up/package.json": `{"main": "node.js", "browser": "web.js"}`,
@@ -72,11 +79,58 @@ func TestScriptsAreBundled(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			if c.files == nil {
+				conformance.TypedProject(t, wasm)
+				return
+			}
 			got := conformance.Run(t, wasm, `{}`, record.Record{Value: []byte("a")})
 			if len(got.Own) != 1 || string(got.Own[0].Value) != c.want {
 				t.Errorf("records %+v, verdicts %+v", got.Own, got.Verdicts)
 			}
 		})
+	}
+}
+
+func TestErrorsReferToTheSources(t *testing.T) {
+	p, err := buildScript(t, "typescript", map[string]string{
+		"index.ts": `import { check } from "./lib/check";
+interface Unused { a: number }
+export function transform(record: wasmill.Record, out: wasmill.Output): void {
+  if (record.key === "caught") try { check(record.value) } catch (e) { return out.keepValue(e.stack) }
+  check(record.value);
+}`,
+		"lib/check.ts": `import { fail } from "deep";
+
+export function check(value: string): void {
+  fail(Number(value));
+}`,
+		"node_modules/deep/index.js": strings.Repeat("globalThis.padding = 1;\n", 20_000) + `export function fail(n) {
+  if (n === 0) throw new Error("no");
+  again(n);
+}
+function again(n) { fail(n - 1); }`,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	script, err := os.ReadFile(p.Output())
+	if err != nil {
+		t.Fatal(err)
+	}
+	wasm, err := javascript.Module("my.js", script)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := conformance.Run(t, wasm, `{}`, record.Record{Value: []byte("0")}, record.Record{Value: []byte("20")},
+		record.Record{Key: []byte("caught"), Value: []byte("0")})
+	const thrown, own = "Error: no at fail (node_modules/deep/index.js:20002:26)", " at check (lib/check.ts:4:15) at transform (index.ts:5:9)"
+	for i, want := range []string{thrown + own, thrown + " ..." + own} {
+		if message := got.Verdicts[i].Message; message != want {
+			t.Errorf("got %q\nwant %q", message, want)
+		}
+	}
+	if len(got.Own) != 1 || !strings.Contains(string(got.Own[0].Value), "at transform (index.ts:4:") {
+		t.Errorf("error.stack is not translated: %+v", got.Own)
 	}
 }
 

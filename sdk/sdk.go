@@ -37,12 +37,14 @@ var (
 	ErrNotEmpty = errors.New("the directory is not empty")
 )
 
-// language says what a project is made of besides its templates, which are in the directory of its name, and common.
+// language says what a project is made of besides its templates, which are in the directories of its name
+// and of its job, and in common.
 type language struct {
 	sdk    map[string]string // files or directories of Files, and where they go in the project
 	source string            // the file that authors change
 	tests  string            // what its test runs
 	needs  string
+	job    string // the sample transform: "typed" declares fields, and "router" reads bytes
 }
 
 var languages = map[string]language{
@@ -51,17 +53,17 @@ var languages = map[string]language{
 			"go": "wasmill-sdk", "go/wasmilltest": "wasmill-sdk/wasmilltest", "go/jsonscan": "wasmill-sdk/jsonscan",
 			"go/timezone": "wasmill-sdk/timezone", "go/members": "wasmill-sdk/members",
 		},
-		"main.go", "runs main_test.go natively, and the cases in the module", "Go 1.24 or newer",
+		"main.go", "runs main_test.go natively, and the cases in the module", "Go 1.24 or newer", "router",
 	},
 	"c": {
 		map[string]string{"c/wasmill.h": "wasmill.h", "c/wasmill_json.h": "wasmill_json.h", "c/wasmill_test.h": "wasmill_test.h",
 			"c/wasmill_state.h": "wasmill_state.h", "c/wasmill_state_test.h": "wasmill_state_test.h",
 			"c/wasmill_table.h": "wasmill_table.h", "c/wasmill_table_test.h": "wasmill_table_test.h"},
-		"transform.c", "runs transform_test.c natively, and the cases in the module", "clang and lld (Debian: `apt install clang lld`)",
+		"transform.c", "runs transform_test.c natively, and the cases in the module", "clang and lld (Debian: `apt install clang lld`)", "router",
 	},
 	"rust": {
 		map[string]string{"rust/src": "wasmill-sdk/src", "rust/src/json": "wasmill-sdk/src/json"},
-		"src/lib.rs", "runs the tests in src/lib.rs natively, and the cases in the module", "Rust with the target wasm32-unknown-unknown (`rustup target add wasm32-unknown-unknown`)",
+		"src/lib.rs", "runs the tests in src/lib.rs natively, and the cases in the module", "Rust with the target wasm32-unknown-unknown (`rustup target add wasm32-unknown-unknown`)", "router",
 	},
 	"ts": {
 		map[string]string{
@@ -69,13 +71,13 @@ var languages = map[string]language{
 			"assemblyscript/state.ts": "assembly/state.ts", "assemblyscript/table.ts": "assembly/table.ts",
 			"assemblyscript/wasmill_v1.ts": "assembly/wasmill_v1.ts",
 		},
-		"assembly/index.ts", "runs tests/transform.test.js in Node.js, and the cases in the module", "Node.js 20 or newer with npm, which installs the AssemblyScript compiler",
+		"assembly/index.ts", "runs tests/transform.test.js in Node.js, and the cases in the module", "Node.js 20 or newer with npm, which installs the AssemblyScript compiler", "router",
 	},
 	"typescript": {
 		map[string]string{"js/wasmill.d.ts": "wasmill.d.ts"},
-		"index.ts", "runs the cases in the broker's JavaScript engine", "no toolchain, except npm to add packages or check types",
+		"index.ts", "runs the cases in the broker's JavaScript engine", "no toolchain, except npm to add packages or check types", "typed",
 	},
-	"js": {nil, "NAME.js", "runs the cases in the broker's JavaScript engine", "no toolchain: the broker runs the script"},
+	"js": {nil, "NAME.js", "runs the cases in the broker's JavaScript engine", "no toolchain: the broker runs the script", "typed"},
 }
 
 // Languages lists the languages that NewProject knows.
@@ -109,7 +111,7 @@ func NewProject(dir, name, lang string) error {
 		"Name": name, "Ident": strings.ReplaceAll(name, "-", "_"),
 		"Source": strings.Replace(l.source, "NAME", name, 1), "Tests": l.tests, "Needs": l.needs,
 	}
-	for _, templates := range []string{"common", lang} {
+	for _, templates := range []string{"common", l.job, lang} {
 		if err := writeTemplates(dir, templates, facts); err != nil {
 			return fmt.Errorf("new project %s: %w", name, err)
 		}

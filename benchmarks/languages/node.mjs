@@ -5,15 +5,14 @@ import { readFileSync } from "node:fs";
 import process from "node:process";
 import { createInterface } from "node:readline";
 
-const { transform } = await import(`data:text/javascript,${encodeURIComponent(readFileSync(process.argv[2], "utf8"))}`);
+const { each } = await import(`data:text/javascript,${encodeURIComponent(readFileSync(process.argv[2], "utf8"))}`);
 
-let values, input, output;
-const record = { json: () => JSON.parse(input) };
-const out = { keepValue: (value) => (output = JSON.stringify(value)) };
+let values, value, output;
+const out = { keep: () => (output = JSON.stringify(value)) };
 
 function run(passes) {
   const before = process.cpuUsage();
-  for (let pass = 0; pass < passes; pass++) for (input of values) transform(record, out);
+  for (let pass = 0; pass < passes; pass++) for (const input of values) each((value = JSON.parse(input)), out);
   const { user, system } = process.cpuUsage(before);
   return { nanoseconds: (user + system) * 1000, output };
 }

@@ -8,8 +8,27 @@ import (
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
-// Project runs the transform that the templates of new projects hold, which is the same in
-// every language: it rejects records without a value, routes by a prefix of the key, and
+// TypedProject runs the transform of the templates that declare fields. It masks a field, adds a total, and rejects
+// orders without items.
+func TypedProject(t *testing.T, wasm []byte) {
+	t.Helper()
+	const items = `"items":[{"sku":"A","price":1.250,"quantity":2}]`
+	got := Run(t, wasm, `{}`,
+		record.Record{Value: []byte(`{"customer":{"email":"a@b.c", "id":1},` + items + `}`)},
+		record.Record{Value: []byte(`{"customer":{"email":"a@b.c"},"items":[]}`)},
+	)
+	if want := `{"customer":{"email":"***", "id":1},` + items + `,"total":2.5}`; len(got.Own) != 1 || string(got.Own[0].Value) != want {
+		t.Errorf("records %+v, verdicts %+v, want %s", got.Own, got.Verdicts, want)
+	}
+	if v := got.Verdicts[1]; v.Code != 1 || v.Message != "the order has no items" {
+		t.Errorf("rejected with %d %q", v.Code, v.Message)
+	}
+	if _, err := Load(t, wasm, `{"mask":""}`); err == nil || !strings.Contains(err.Error(), "must not be empty") {
+		t.Errorf("an empty mask: %v", err)
+	}
+}
+
+// Project runs the transform of the other templates: it rejects records without a value, routes by a prefix of the key, and
 // keeps the rest.
 func Project(t *testing.T, wasm []byte) {
 	t.Helper()

@@ -13,6 +13,7 @@ import (
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/sdk/conformance"
 	"github.com/wasmill/wasmill/wasm/engine"
+	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
 // call is the body of a transform, and its result for the value {"id":1}: the stored values, "dropped", or "error: " and a
@@ -30,21 +31,25 @@ func checkCalls(t *testing.T, prelude string, calls []call) {
 		t.Fatal(err)
 	}
 	for i, c := range calls {
-		result := g.Run(record.Record{Key: []byte(strconv.Itoa(i)), Value: []byte(`{"id":1}`)})
-		var values []string
-		for _, r := range result.Own {
-			values = append(values, string(r.Value))
-		}
-		got := strings.Join(values, " ")
-		if len(result.Faults) > 0 {
-			got = "error: " + result.Verdicts[0].Message
-		} else if values == nil {
-			got = "dropped"
-		}
-		part, fails := strings.CutPrefix(c.want, "error: ")
-		if got != c.want && !(fails && len(result.Faults) > 0 && strings.Contains(got, part)) {
-			t.Errorf("%s\n got %s\nwant %s", c.body, got, c.want)
-		}
+		c.check(t, g.Run(record.Record{Key: []byte(strconv.Itoa(i)), Value: []byte(`{"id":1}`)}))
+	}
+}
+
+func (c call) check(t *testing.T, result *pipeline.Result) {
+	t.Helper()
+	var values []string
+	for _, r := range result.Own {
+		values = append(values, string(r.Value))
+	}
+	got := strings.Join(values, " ")
+	if len(result.Faults) > 0 {
+		got = "error: " + result.Verdicts[0].Message
+	} else if values == nil {
+		got = "dropped"
+	}
+	part, fails := strings.CutPrefix(c.want, "error: ")
+	if got != c.want && !(fails && len(result.Faults) > 0 && strings.Contains(got, part)) {
+		t.Errorf("%s\n got %s\nwant %s", c.body, got, c.want)
 	}
 }
 
@@ -145,6 +150,7 @@ func TestConsoleNeverThrows(t *testing.T) {
 		const shared = {}, tree = {list: [shared, shared]};
 		tree.list.push({tree});
 		console.log(tree, new Map([["a", new Set([1])]]), Symbol("s"), {get a() { throw new Error("no") }});
+		console.warn(new Error("logged"));
 		console.assert(true, "holds");
 		console.assert(false, "fails");
 		out.keep();
@@ -158,6 +164,9 @@ func TestConsoleNeverThrows(t *testing.T) {
 	want := strconv.Quote(`{"list":[{},{},{"tree":"[Circular]"}]} [["a",[1]]] Symbol(s) [Object]`)
 	if got := log.String(); !strings.Contains(got, want) || !strings.Contains(got, "fails") || strings.Contains(got, "holds") {
 		t.Errorf("the log is %s, want %s and the failed assertion", got, want)
+	}
+	if !strings.Contains(log.String(), "Error: logged at transform (my.js:5:") {
+		t.Errorf("the log has no stack: %s", &log)
 	}
 }
 

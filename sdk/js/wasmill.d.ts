@@ -7,7 +7,10 @@ declare namespace wasmill {
   /** Strings and bytes are written unchanged, null as null, and all other values, such as a Float32Array, as JSON. */
   type Data = string | Uint8Array | DataView | ArrayBufferLike | number | bigint | boolean | object | null;
 
-  /** The current record. It is valid only during the call to `transform`. */
+  /** The type of `each`. `T` has the fields that `export const paths` lists. */
+  type Each<T> = (value: T, out: Output, record: Omit<Record, "value" | "valueBytes" | "json">) => void | Promise<void>;
+
+  /** The current record. It is valid only during the call. */
   interface Record {
     readonly key: string | null;
     readonly value: string | null;
@@ -43,7 +46,10 @@ declare namespace wasmill {
     timestamp?: number | Date;
   }
 
-  /** To drop a record, call none of these methods and return nothing. */
+  /**
+   * To drop a record, call none of these methods and return nothing. In `each`, a record that is passed on has the
+   * changes that the first argument has at that time.
+   */
   interface Output {
     keep(): void;
     keepValue(value: Data): void;

@@ -115,7 +115,7 @@ type call struct {
 	declared *string // receives the declaration of fields; nil outside wasmill_fields_v1
 }
 
-const maxStderr = 256 // bytes of call.stderr
+const maxStderr = 256 // bytes of standard error in call.stderr
 
 // callContext carries a call to the host functions, which find it without a search. No module code runs under a derived context,
 // because the meter exports the start function.
@@ -141,7 +141,7 @@ func newCall(s *sandbox) *call {
 func (c *call) logLine(level slog.Level, line []byte) {
 	c.tank.pay(logLineFuel)
 	if level == slog.LevelError { // the last one counts: those before were survived
-		c.stderr = strings.ToValidUTF8(string(line[:min(len(line), maxStderr)]), "\uFFFD")
+		c.stderr = strings.ToValidUTF8(string(line[:min(len(line), maxMessage)]), "\uFFFD")
 	}
 	if c.starting {
 		c.lastLine = string(line)

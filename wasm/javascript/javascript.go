@@ -28,24 +28,28 @@ var stateCore []byte
 
 const stateAccessor = "wasmill.state"
 
-// MaxBytes is the size of the largest script.
+// MaxBytes is the size of the largest script, without its source map.
 const MaxBytes = 4 << 20
 
 // ErrScript means that bytes cannot be a script. Whether they are JavaScript is found out by running the module.
 var ErrScript = errors.New("not a script")
 
-// Module returns a module that runs a script. Errors in the script name it as file.
+// Module returns a module that runs a script. Errors in the script name it as file, unless it has an inline source map.
 func Module(file string, script []byte) ([]byte, error) {
+	source, sourceMap := cutSourceMap(script)
 	switch {
 	case len(script) == 0:
 		return nil, fmt.Errorf("%w: %s is empty", ErrScript, file)
-	case len(script) > MaxBytes:
-		return nil, fmt.Errorf("%w: %s has %d bytes, the limit is %d", ErrScript, file, len(script), MaxBytes)
+	case len(source) > MaxBytes:
+		return nil, fmt.Errorf("%w: %s has %d bytes, the limit is %d", ErrScript, file, len(source), MaxBytes)
+	case len(script)-len(source) > maxSourceMapBytes:
+		return nil, fmt.Errorf("%w: the source map of %s has %d bytes, the limit is %d; omit its sourcesContent",
+			ErrScript, file, len(script)-len(source), maxSourceMapBytes)
 	case !utf8.Valid(script):
 		return nil, fmt.Errorf("%w: %s is not UTF-8", ErrScript, file)
 	}
 	core, place := plainCore, placePlain
-	code := withoutText(script)
+	code := withoutText(source)
 	mentions := func(accessor string) bool { return bytes.Contains(code, []byte(accessor)) }
 	if mentions(stateAccessor) {
 		core, place = stateCore, placeState
@@ -54,7 +58,9 @@ func Module(file string, script []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	text := append(append([]byte("\x00"+file), 0), script...) // see core/script.h
+	table := newSourceTable(sourceMap)
+	header := appendWords(nil, 0, len(table.positions)/positionBytes, len(table.names), len(file)+1+len(source))
+	text := slices.Concat(header, table.positions, table.names, []byte(file+"\x00"), script) // see core/source.c
 	b := append(make([]byte, 0, len(core)+len(text)+64), core[:p.imports]...)
 	imports := core[p.importsBody:p.importsEnd]
 	for bit, i := range optionalImports {
@@ -68,7 +74,7 @@ func Module(file string, script []byte) ([]byte, error) {
 	b = section(b, module.SectionDataCount, module.AppendU32(nil, p.segments+1))
 
 	b = append(b, module.SectionCode)
-	body := giveSegment(p.segments, len(text))
+	body := readSegment(p.segments)
 	b = module.AppendU32(b, uint32(p.codeEnd-p.codeBody-(p.bodyEnd-p.body)+len(body)))
 	b = append(b, core[p.codeBody:p.body]...)
 	b = append(b, body...)
@@ -95,7 +101,7 @@ func Script(wasm []byte) (script []byte, ok bool) {
 
 // optionalImports are kept only for scripts whose code contains an accessor: older brokers and stages without the
 // capability refuse them. Other scripts get an unused import of the same type in their place, which the core never calls.
-// The order is that of the bits in core/script.h.
+// The order is that of the bits in core/source.h.
 var optionalImports = []struct {
 	accessors    []string
 	name, unused []byte
@@ -103,6 +109,7 @@ var optionalImports = []struct {
 	{[]string{"wasmill.principal"}, importName("wasmill_v1", "principal"), importName("wasi_snapshot_preview1", "args_sizes_get")},
 	{[]string{"wasmill.table"}, importName("wasmill_v1", "table_get"), importName("wasi_snapshot_preview1", "path_readlink")},
 	{[]string{"Intl", "toLocale"}, importName("wasmill_v1", "time_zone"), importName("wasi_snapshot_preview1", "fd_read")},
+	{[]string{"paths"}, importName("wasmill_v1", "declare_fields"), importName("wasmill_v1", "random")},
 }
 
 func importName(from, name string) []byte {
@@ -118,22 +125,18 @@ func section(b []byte, id byte, content []byte) []byte {
 // passive is the mode of a data segment that is copied by memory.init alone.
 const passive = 1
 
-// giveSegment is the body of core/script.c's function, with its size:
+// readSegment is the body of core/script.c's function, with its size:
 //
-//	func(where i32) i32 { if where != 0 { memory.init(where, 0, size) }; return size }
-func giveSegment(segment uint32, size int) []byte {
+//	func(where, offset, size i32) { memory.init(where, offset, size) }
+func readSegment(segment uint32) []byte {
 	const (
 		noLocals    = 0
-		emptyBlock  = 0x40
 		bulk        = 0xfc
 		memoryInit  = 8
 		firstMemory = 0
 	)
-	sized := module.AppendSigned([]byte{module.OpI32Const}, int64(size))
-	body := []byte{noLocals, module.OpLocalGet, 0, module.OpIf, emptyBlock, module.OpLocalGet, 0, module.OpI32Const, 0}
-	body = append(body, sized...)
-	body = append(module.AppendU32(append(body, bulk, memoryInit), segment), firstMemory, module.OpEnd)
-	body = append(append(body, sized...), module.OpEnd)
+	body := []byte{noLocals, module.OpLocalGet, 0, module.OpLocalGet, 1, module.OpLocalGet, 2, bulk, memoryInit}
+	body = append(module.AppendU32(body, segment), firstMemory, module.OpEnd)
 	return append(module.AppendU32(nil, uint32(len(body))), body...)
 }
 

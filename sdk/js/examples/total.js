@@ -1,12 +1,11 @@
 // total.js masks the email address of an order's customer, and adds the total price of its items.
 
-export const fields = ["value"];
+export const paths = ["customer.email: string", "items.price: number", "items.quantity: integer", "total"];
 
-export function transform(record, out) {
-  const order = record.json();
+export function each(order, out) {
   order.customer.email = "***";
   let total = 0;
   for (const item of order.items) total += item.price * item.quantity;
   order.total = Math.round(total * 100) / 100;
-  out.keepValue(order);
+  out.keep();
 }

@@ -33,7 +33,7 @@ END
 "$work/node_modules/.bin/esbuild" --minify-whitespace --minify-identifiers <intl.js >"$work/intl.min.js"
 
 flags="--target=wasm32-wasi -Oz -DNDEBUG -D_GNU_SOURCE -D_WASI_EMULATED_PROCESS_CLOCKS -D_WASI_EMULATED_SIGNAL -mbulk-memory -mnontrapping-fptoint -msign-ext -ffunction-sections -fdata-sections"
-link="-nostartfiles -L/usr/lib/wasm32-wasi -Wl,--no-entry -Wl,--strip-all -Wl,--gc-sections -Wl,-z,stack-size=524288 -lwasi-emulated-process-clocks -lwasi-emulated-signal"
+link="-nostartfiles -L/usr/lib/wasm32-wasi -Wl,--no-entry -Wl,--strip-all -Wl,--gc-sections -Wl,--stack-first -Wl,-z,stack-size=524288 -lwasi-emulated-process-clocks -lwasi-emulated-signal"
 headers="-isystem /usr/include/wasm32-wasi"
 
 # shellcheck disable=SC2086 # flags are words
@@ -44,10 +44,11 @@ build() { # build SOURCE FLAG...
 }
 for source in libregexp libunicode dtoa; do build "$quickjs/$source.c" -w; done
 own() { build "$@" -std=gnu23 -Wall -Wextra -Werror -isystem "$quickjs" -I../../../sdk/c --embed-dir="$work"; }
-for source in core date engine numbers script web; do own $source.c; done
+for source in date engine numbers script source web; do own $source.c; done
+own core.c -O2 # it is small, and runs for every record
 # shellcheck disable=SC2086
 "$clang" --target=wasm32-wasi "$work"/*.o $link -o core.wasm
-own core.c -DSTATE
+own core.c -O2 -DSTATE
 # shellcheck disable=SC2086
 "$clang" --target=wasm32-wasi "$work"/*.o $link -o core-state.wasm
 chmod 644 core.wasm core-state.wasm

@@ -1,6 +1,6 @@
 /* console, a part of core.c. A debugging line must not fail a record, so its methods never throw. */
 
-/* describe returns a string as it is, an error with its message, and other objects as JSON. */
+/* describe returns a string as it is, an error with its message and stack, and other objects as JSON. */
 static wm_bytes describe(JSValueConst v) {
     static const char source[] =
         "(value) => {"
@@ -18,7 +18,8 @@ static wm_bytes describe(JSValueConst v) {
         "}";
     static JSValue fallback = JS_UNDEFINED;
     wm_bytes b;
-    if (JS_IsObject(v) && !JS_IsError(v) && !JS_IsFunction(js, v) ? bytes_of(v, &b) : text_of(v, &b)) return b;
+    if (JS_IsError(v)) return wm_str(describe_error(v));
+    if (JS_IsObject(v) && !JS_IsFunction(js, v) ? bytes_of(v, &b) : text_of(v, &b)) return b;
     JS_FreeValue(js, JS_GetException(js));
     JSValue described = call_source(&fallback, source, v);
     if (JS_IsException(described) || !text_of(described, &b)) {

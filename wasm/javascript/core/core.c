@@ -6,25 +6,26 @@
 #include <string.h>
 
 #include "buffers.h"
+#include "frames.h"
 #include "json.h"
 #include "numbers.h"
 #include "quickjs.h"
-#include "script.h"
+#include "source.h"
 #include "stop.h"
 #include "wasmill.h"
 #include "web.h"
 
 void __wasm_call_ctors(void);
+uint64_t profile_stack(JSRuntime *runtime); /* profile.h */
 
 enum { STACK_BYTES = 448 << 10 }; /* of the 512 KiB that build.sh links */
 
 static JSRuntime *runtime;
 static JSContext *js;
-static JSValue exports, transform, record, out;
+static JSValue exports, record, out;
+static JSValue transform, each; /* with each, transform is the script's function for tombstones, or undefined */
 static JSClassID plain_class; /* of {} */
 static uint32_t fields = WM_ALL;
-static const char *file; /* the script's name */
-uint8_t script_imports;
 
 /* What record and out are about, during a call of the script. */
 static const wm_record *current;
@@ -54,30 +55,6 @@ static bool text_of(JSValueConst v, wm_bytes *text) {
     return true;
 }
 
-/* exception takes the pending exception and describes it in a line: what it says, and where in the script. */
-static const char *exception(void) {
-    JSValue e = JS_GetException(js);
-    wm_bytes what, where = {(const uint8_t *)"", 0};
-    if (!text_of(e, &what)) {
-        JS_FreeValue(js, JS_GetException(js));
-        what = wm_str("an exception that has no text");
-    }
-    JSValue stack = JS_IsError(e) ? JS_GetPropertyStr(js, e, "stack") : JS_UNDEFINED;
-    if (JS_IsString(stack)) text_of(stack, &where);
-    JS_FreeValue(js, stack);
-    JS_FreeValue(js, e);
-
-    /* The innermost line that names the script: those before are of JSON and functions of the engine. */
-    const char *place = strstr((const char *)where.ptr, file), *line = place;
-    while (line != NULL && line > (const char *)where.ptr && line[-1] != '\n') line--;
-    if (line == NULL) line = "";
-    line += strspn(line, " ");
-    size_t length = strcspn(line, "\n"), size = what.len + length + 2;
-    char *message = wm_alloc((uint32_t)size);
-    snprintf(message, size, "%s%s%.*s", (const char *)what.ptr, length > 0 ? " " : "", (int)length, line);
-    return message;
-}
-
 _Noreturn void stop(const char *why) { wm_abort(why); }
 
 /* call_source calls a function that is written in JavaScript. The first call compiles it into *function. */
@@ -87,6 +64,8 @@ static JSValue call_source(JSValue *function, const char *source, JSValueConst a
 }
 
 #include "arguments.h"
+#include "errors.h"
+#include "paths.h"
 #include "promises.h"
 
 /* ---- record --------------------------------------------------------------------------- */
@@ -116,6 +95,7 @@ static wm_bytes part(int which) { return which == KEY ? current->key : current->
 static JSValue get_text(JSContext *ctx, JSValueConst this, int which) {
     (void)this;
     if (current == NULL) return gone();
+    if (which == VALUE && JS_IsObject(declared)) return no_whole_value();
     if (JS_IsUndefined(texts[which])) texts[which] = text(part(which));
     return JS_DupValue(ctx, texts[which]);
 }
@@ -123,6 +103,7 @@ static JSValue get_text(JSContext *ctx, JSValueConst this, int which) {
 static JSValue get_bytes(JSContext *ctx, JSValueConst this, int which) {
     (void)this;
     if (current == NULL) return gone();
+    if (which == VALUE && JS_IsObject(declared)) return no_whole_value();
     wm_bytes b = part(which);
     return wm_is_null(b) ? JS_NULL : JS_NewUint8ArrayCopy(ctx, b.ptr, b.len);
 }
@@ -130,13 +111,14 @@ static JSValue get_bytes(JSContext *ctx, JSValueConst this, int which) {
 static JSValue record_json(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv) {
     if (current == NULL) return gone();
     if (too_many(&argc, argv, 0, "record.json(), or JSON.parse(record.value, reviver)")) return JS_EXCEPTION;
+    if (JS_IsObject(declared)) return no_whole_value();
     if (wm_is_null(current->value)) return JS_NULL;
     /* The parser wants a zero byte behind the text, and the broker wrote something else there. */
     char *copy = wm_alloc(current->value.len + 1);
     memcpy(copy, current->value.ptr, current->value.len);
     copy[current->value.len] = 0;
     (void)this;
-    return JS_ParseJSON(ctx, copy, current->value.len, "value");
+    return JS_ParseJSON(ctx, copy, current->value.len, "<value>");
 }
 
 static JSValue get_headers(JSContext *ctx, JSValueConst this) {
@@ -259,6 +241,7 @@ static bool bytes_of(JSValueConst v, wm_bytes *b) {
 static JSValue out_keep(JSContext *, JSValueConst, int argc, JSValueConst *argv) {
     if (current == NULL) return gone();
     if (too_many(&argc, argv, 0, "out.keep(), or out.keepValue(value) to change the value")) return JS_EXCEPTION;
+    if (JS_IsObject(declared)) return pass_frame(declared, (wm_bytes){}, -1);
     wm_keep(decisions);
     return JS_UNDEFINED;
 }
@@ -266,8 +249,9 @@ static JSValue out_keep(JSContext *, JSValueConst, int argc, JSValueConst *argv)
 static JSValue out_keep_value(JSContext *, JSValueConst, int argc, JSValueConst *argv) {
     wm_bytes value;
     if (current == NULL) return gone();
-    if (too_many(&argc, argv, 1, "out.keepValue(value), or out.emit({key, value})") || !bytes_of(argv[0], &value))
-        return JS_EXCEPTION;
+    if (too_many(&argc, argv, 1, "out.keepValue(value), or out.emit({key, value})")) return JS_EXCEPTION;
+    if (is_declared(argv[0])) return pass_frame(argv[0], (wm_bytes){}, -1);
+    if (!bytes_of(argv[0], &value)) return JS_EXCEPTION;
     wm_keep_value(decisions, value);
     return JS_UNDEFINED;
 }
@@ -297,6 +281,7 @@ static JSValue out_route(JSContext *, JSValueConst, int argc, JSValueConst *argv
     if (too_many(&argc, argv, 2, "out.route(topic, partition), or out.emit({topic, value})") ||
         !string_of(argv[0], "a topic", &topic) || !partition_of(argc > 1 ? argv[1] : JS_UNDEFINED, &partition))
         return JS_EXCEPTION;
+    if (JS_IsObject(declared)) return pass_frame(declared, topic, partition);
     if (partition < 0)
         wm_route(decisions, topic);
     else
@@ -326,9 +311,11 @@ static bool check_emission(JSValueConst v) {
     return known == n;
 }
 
-/* emit_part reads a key or value. An omitted one is inherited. An undefined one is usually a misspelled field. */
-static bool emit_part(JSValueConst from, int which, bool *inherit, wm_bytes *b) {
+/* emit_part reads a key or value. An omitted one is inherited. An undefined one is usually a misspelled field.
+ * If frame is not NULL, it receives an object that must be written as a frame instead. */
+static bool emit_part(JSValueConst from, int which, bool *inherit, wm_bytes *b, JSValue *frame) {
     JSValue v = JS_GetProperty(js, from, emit_atoms[which]);
+    if (frame != NULL && is_declared(v)) return *frame = v, true;
     *inherit = JS_IsUndefined(v);
     if (*inherit && JS_HasProperty(js, from, emit_atoms[which]))
         v = JS_ThrowTypeError(js, "emit: the %s is undefined; pass null, or omit it to keep that of the input", emit_names[which]);
@@ -397,19 +384,24 @@ static JSValue out_emit(JSContext *ctx, JSValueConst, int argc, JSValueConst *ar
     JSValue topic = JS_GetProperty(ctx, argv[0], emit_atoms[EMIT_TOPIC]),
             to = JS_GetProperty(ctx, argv[0], emit_atoms[EMIT_PARTITION]),
             timestamp = JS_GetProperty(ctx, argv[0], emit_atoms[EMIT_TIMESTAMP]);
+    JSValue frame = JS_UNDEFINED;
     e.has_timestamp = !JS_IsUndefined(timestamp);
     bool ok = !JS_HasException(ctx) && (JS_IsUndefined(topic) || string_of(topic, "a topic", &e.topic)) &&
               partition_of(to, &partition) && (!e.has_timestamp || milliseconds_of(timestamp, "a timestamp", &e.timestamp)) &&
-              emit_part(argv[0], EMIT_KEY, &e.inherit_key, &e.key) &&
-              emit_part(argv[0], EMIT_VALUE, &e.inherit_value, &e.value) && emit_headers(argv[0], &e);
+              emit_part(argv[0], EMIT_KEY, &e.inherit_key, &e.key, NULL) &&
+              emit_part(argv[0], EMIT_VALUE, &e.inherit_value, &e.value, &frame) && emit_headers(argv[0], &e);
     JS_FreeValue(ctx, topic);
     JS_FreeValue(ctx, to);
     JS_FreeValue(ctx, timestamp);
-    if (!ok) return JS_EXCEPTION;
-    e.to_partition = partition >= 0;
+    e.to_partition = ok && partition >= 0;
     e.partition = e.to_partition ? (int32_t)partition : 0;
-    wm_emit(decisions, &e);
-    return JS_UNDEFINED;
+    if (e.inherit_value) frame = JS_DupValue(ctx, declared);
+    if (ok && JS_IsObject(frame))
+        ok = emit_frame(&e, frame);
+    else if (ok)
+        wm_emit(decisions, &e);
+    JS_FreeValue(ctx, frame);
+    return ok ? JS_UNDEFINED : JS_EXCEPTION;
 }
 
 static const JSCFunctionListEntry out_members[] = {
@@ -493,6 +485,8 @@ static void add_globals(void) {
     JS_SetPropertyStr(js, global, "console", console);
     JS_SetPropertyStr(js, global, "wasmill", wasmill);
     web_add_globals(js);
+    /* This iterator is never freed, so that QuickJS does not create its shape again for each for-of loop. */
+    JS_Eval(js, "[].values()", strlen("[].values()"), "<engine>", JS_EVAL_TYPE_GLOBAL);
     JS_FreeValue(js, math);
     JS_FreeValue(js, global);
 }
@@ -505,17 +499,11 @@ static JSModuleDef *no_other_module(JSContext *ctx, const char *name, void *opaq
 
 /* run_module compiles and runs the script. */
 static void run_module(void) {
-    uint32_t size = wasmill_script(NULL);
-    char *text = malloc(size + 1);
-    if (text == NULL) stop("there is not enough memory for the script");
-    wasmill_script(text);
-    text[size] = 0;
-    script_imports = (uint8_t)text[0];
-    file = text + 1;
-    uint32_t head = (uint32_t)strlen(file) + 2;
-    web_preload(js, text + head);
+    const char *file, *code;
+    size_t size = source_load(&file, &code);
+    web_preload(js, code);
     JS_SetModuleLoaderFunc(runtime, NULL, no_other_module, NULL);
-    JSValue module = JS_Eval(js, text + head, size - head, file, JS_EVAL_TYPE_MODULE | JS_EVAL_FLAG_COMPILE_ONLY);
+    JSValue module = JS_Eval(js, code, size, file, JS_EVAL_TYPE_MODULE | JS_EVAL_FLAG_COMPILE_ONLY);
     if (JS_IsException(module)) stop(exception());
     JSModuleDef *def = JS_VALUE_GET_PTR(module);
     JSValue done = JS_EvalFunction(js, module);
@@ -547,6 +535,16 @@ static void read_fields(void) {
     JS_FreeValue(js, list);
 }
 
+static void read_functions(void) {
+    transform = JS_GetPropertyStr(js, exports, "transform");
+    if (JS_IsFunction(js, transform)) return;
+    each = JS_GetPropertyStr(js, exports, "each");
+    if (!JS_IsFunction(js, each))
+        stop("the script has no \"export function transform(record, out)\" or \"export function each(value, out)\"");
+    transform = JS_GetPropertyStr(js, exports, "tombstone");
+    read_paths(JS_GetPropertyStr(js, exports, "paths"));
+}
+
 WM_EXPORT("_initialize") void initialize(void) {
     __wasm_call_ctors();
     runtime = JS_NewRuntime();
@@ -559,10 +557,16 @@ WM_EXPORT("_initialize") void initialize(void) {
     add_globals();
     run_module();
     read_fields();
+    read_functions();
     numbers_settle();
-    transform = JS_GetPropertyStr(js, exports, "transform");
-    if (!JS_IsFunction(js, transform)) stop("the script has no \"export function transform(record, out)\"");
 }
+
+WM_EXPORT("wasmill_fields_v1") uint32_t export_fields(void) {
+    if (!wm_is_null(declaration)) wm_import_declare_fields(declaration.ptr, declaration.len);
+    return fields;
+}
+
+WM_EXPORT("wasmill_stack_v1") uint64_t export_stack(void) { return profile_stack(runtime); }
 
 static bool init(wm_bytes config) {
     JSValue function = JS_GetPropertyStr(js, exports, "init");
@@ -570,7 +574,7 @@ static bool init(wm_bytes config) {
     char *copy = wm_alloc(config.len + 1);
     memcpy(copy, config.ptr, config.len);
     copy[config.len] = 0;
-    JSValue parsed = JS_ParseJSON(js, copy, config.len, "configuration");
+    JSValue parsed = JS_ParseJSON(js, copy, config.len, "<configuration>");
     JSValue result = JS_IsException(parsed) ? JS_EXCEPTION : JS_Call(js, function, JS_UNDEFINED, 1, &parsed);
     const char *why = settle(&result);
     numbers_settle();
@@ -590,16 +594,27 @@ static const char *check_drop(JSValueConst result) {
     return pending_promises > 0 ? never_settles : NULL;
 }
 
+static JSValue call_script(void) {
+    if (!wm_is_null(declaration) && (!wm_is_null(current->value) || current->is_timer)) {
+        declared = frame_read(js, current->value.ptr);
+        return JS_Call(js, each, JS_UNDEFINED, 3, (JSValue[]){declared, out, record});
+    }
+    if (!JS_IsUndefined(transform)) return JS_Call(js, transform, JS_UNDEFINED, 2, (JSValue[]){record, out});
+    wm_keep(decisions);
+    return JS_UNDEFINED;
+}
+
 static void process(const wm_record *r, wm_out *o) {
     current = r;
     decisions = o;
-    JSValue arguments[2] = {record, out};
     uint32_t actions = o->count;
     pending_promises = 0;
-    JSValue result = JS_Call(js, transform, JS_UNDEFINED, 2, arguments);
+    JSValue result = call_script();
     const char *why = settle(&result);
     if (why == NULL && o->count == actions) why = check_drop(result);
     JS_FreeValue(js, result);
+    JS_FreeValue(js, declared);
+    declared = JS_UNDEFINED;
     current = NULL;
     for (int i = KEY; i <= VALUE; i++) {
         JS_FreeValue(js, texts[i]);
@@ -611,6 +626,5 @@ static void process(const wm_record *r, wm_out *o) {
     if (why != NULL) wm_fail(o, why);
 }
 
-WASMILL_FIELDS(fields)
 WASMILL_INIT(init)
 WASMILL_TRANSFORM(process)

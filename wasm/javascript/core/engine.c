@@ -1,11 +1,15 @@
 /* QuickJS, with the changes of quickjs.sed and the code that needs its internal types. */
 #include "buffers.h"
 #include "date.h"
+#include "frames.h"
 #include "heap.h"
+#include "hot.h"
 #include "json.h"
 #include "numbers.h"
+#include "source.h"
 
 static JSValue json_stringify(JSContext *ctx, JSValueConst value); /* json_write.h */
+static void frame_copy_origin(JSValueConst to, JSValueConst from);  /* frames_read.h */
 
 #include <quickjs.c>
 
@@ -14,3 +18,7 @@ static JSValue json_stringify(JSContext *ctx, JSValueConst value); /* json_write
 #include "buffers_read.h"
 #include "json_read.h"
 #include "json_write.h"
+
+#include "frames_read.h"
+#include "frames_write.h"
+#include "profile.h"

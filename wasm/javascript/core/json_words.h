@@ -4,8 +4,6 @@
  * fuel. A load can extend seven bytes past a heap block. That cannot trap: malloc keeps a larger header after the last
  * block. */
 
-#define force_inline inline __attribute__((always_inline))
-
 /* Deeper values, and therefore cycles, are left to QuickJS. */
 enum { JSON_MAX_DEPTH = 48 };
 

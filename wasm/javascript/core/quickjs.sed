@@ -1,4 +1,5 @@
-# Changes to quickjs.c. The tests in sdk/js fail if one of them no longer applies, except for those for heap.h.
+# Changes to quickjs.c. The tests in sdk/js fail if one of them no longer applies, except for those for heap.h and
+# hot.h.
 
 # On WASI, QuickJS skips its stack check and would overwrite the memory next to the stack.
 s/^#if defined(__wasi__)$/#if 0/
@@ -60,6 +61,39 @@ s/"%02d%02d", tz/"%02d%02d (Coordinated Universal Time)", tz/
 # The promise hook also reports rejections, see promises.h.
 /^static void fulfill_or_reject_promise(/,/^}/ s/if (s->promise_state == JS_PROMISE_FULFILLED) {/{/
 
+# Stacks refer to the sources of a bundle, see source.c. They have up to 64 frames, to reach the user's own code.
+/^static void build_backtrace(.*,$/,/^}/ {
+/^    rt = ctx->rt;/i\
+    char source_name[SOURCE_NAME_BYTES];\
+    if (filename) filename = source_locate(filename, &line_num, &col_num, source_name);
+s/dbuf_printf(&dbuf, " (%s", atom_str ? atom_str :/dbuf_printf(\&dbuf, " (%s", atom_str ? source_locate(atom_str, \&line_num1, \&col_num1, source_name) :/
+}
+s/ctx->error_stack_trace_limit = js_int32(10);/ctx->error_stack_trace_limit = js_int32(64);/
+
+# A copy by spread or Object.assign stands for the same object of a record, see frames_read.h.
+/^static __exception int JS_CopyDataProperties(/,/^}/ {
+/^    p = JS_VALUE_GET_OBJ(source);/i\
+    frame_copy_origin(target, source);
+}
+
 # Allocate from heap.h, without indirect calls. On WASI, QuickJS's own function for the size of a block returns 0.
 s/rt->mf.js_\(calloc\|malloc\|realloc\|free\)(s->opaque, /heap_\1(/
 s/rt->mf.js_malloc_usable_size(\(ptr\|rt\))/0/
+
+# Avoid calls on the paths of every record, see hot.h.
+s/^static inline \(JSShapeProperty \*find_own_property1\?(\|__exception int js_poll_interrupts(\|void \*strv(\|uint8_t \*str8(\)/static force_inline \1/
+s/^static \(void \(free_property\|js_free_shape\)(.*)\)$/static force_inline \1/
+s/^\(void \*js_malloc_rt\|void \*js_malloc\|void js_free_rt\)(.*)$/__attribute__((flatten)) &/
+/^\(static JSValue JS_CallInternal\|void JS_FreeValue\|static void js_array_finalizer\|static force_inline void free_property\)(.*[^;]$/,/^}/ {
+s/JS_FreeValueRT(/release_value(/
+s/JS_FreeValue(ctx, /release_value(ctx->rt, /
+}
+/^static no_inline __exception int js_\(add\|binary_arith\)_slow(/,/^}/ {
+/^    op1 = sp\[-2\];/i\
+    widen_operands(sp - 2);
+}
+/^static JSValue js_array_iterator_next(.*,$/,/^}/ {
+/^    if (is_typed_array(p->class_id)) {/i\
+    if (p->class_id == JS_CLASS_ARRAY && p->fast_array && it->idx < p->u.array.count && it->kind == JS_ITERATOR_KIND_VALUE)\
+        return *pdone = false, js_dup(p->u.array.u.values[it->idx++]);
+}

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "buffers.h"
-#include "script.h"
+#include "source.h"
 #include "wasmill.h"
 
 WM_IMPORT("time_zone") int32_t import_time_zone(const void *name, uint32_t name_len, void *buf, uint32_t cap);

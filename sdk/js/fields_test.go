@@ -1,0 +1,159 @@
+//go:build !race
+
+package js_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/sdk/conformance"
+	"github.com/wasmill/wasmill/wasm/pipeline"
+)
+
+const order = `{"id":1234567890123456789,"user":{"ssn":"1","mail":"é\u0040x"},"items":[{"sku":"A","n":2.50},{"sku":"B","n":1}],"any":0}`
+
+// changedOrder returns the order with pairs of old and new text replaced.
+func changedOrder(pairs ...string) string { return strings.NewReplacer(pairs...).Replace(order) }
+
+func anyIs(value string) string { return changedOrder(`"any":0`, `"any":`+value) }
+
+var eachCalls = []call{
+	{`out.keep()`, order},
+	{``, "dropped"},
+	{`out.keepValue(JSON.stringify(o))`, `{"id":1234567890123456789,"user":{"mail":"é@x"},"items":[{"n":2.5},{"n":1}],"any":0}`},
+	{`o.user.mail = "***"; out.keep()`, changedOrder(`é\u0040x`, `***`)},
+	{`o.user.mail = "***"; out.keepValue(o)`, changedOrder(`é\u0040x`, `***`)},
+	{`out.emit({value: {...o, any: 1}}); out.emit({key: "k"})`, anyIs("1") + " " + order},
+	{`for (o.any of [1, 2]) out.keep()`, anyIs("1") + " " + anyIs("2")},
+	{`return Promise.resolve(7).then((n) => { o.any = n; out.keep() })`, anyIs("7")},
+	{`delete o.user.mail; o.any = undefined; out.keep()`, changedOrder(`,"mail":"é\u0040x"`, ``, `,"any":0`, ``)},
+	{`o.items.reverse(); out.keep()`, changedOrder(`"A","n":2.50`, `"B","n":1`, `"B","n":1`, `"A","n":2.50`)},
+	{`o.items = o.items.slice(1).map((i) => ({...i, n: 3})); out.keep()`, changedOrder(`{"sku":"A","n":2.50},`, ``, `"n":1`, `"n":3`)},
+	{`earlier = o.items[0]; out.keep()`, order},
+	{`o.any = earlier; out.keep()`, anyIs(`{"n":2.5}`)}, // not the members of this record's item
+	{`o.any = [o.id, BigInt(o.id) + 1n, 2 ** 40, 0.1 + 0.2, 6 / 0.5, -0, 1e21]; out.keep()`,
+		anyIs(`[1234567890123456789,1234567890123456790,1099511627776,0.30000000000000004,12,0,1e+21]`)},
+	{`o.any = ["", "12345678", "1234567é", "\"\n😀", "😀"[0], "ab".repeat(400) + "c".repeat(800)]; out.keep()`,
+		anyIs(`["","12345678","1234567é","\"\n😀","` + "\uFFFD" + `","` + strings.Repeat("ab", 400) + strings.Repeat("c", 800) + `"]`)},
+	{`o.any = {a: new Date(0), b: [, undefined, () => 1], c() {}, [Symbol()]: 1, 5: true, d: {get e() { return null }}}; out.keep()`,
+		anyIs(`{"a":"1970-01-01T00:00:00.000Z","b":[null,null,null],"5":true,"d":{"e":null}}`)},
+	{`const a = o.any = [{toJSON() { a.length = 0; o.any = 0; return 1 }}, {}]; out.keep()`, anyIs(`[1,null]`)},
+	{`Object.defineProperty(o.user, "mail", {get: () => "got"}); out.keep()`, changedOrder(`é\u0040x`, `got`)},
+	{`o.any = o; out.keep()`, "error: the value is circular"},
+	{`o.any = {toJSON() { throw new Error("no") }}; out.keep()`, "error: Error: no at toJSON"},
+	{`o.any = 0 / 0; out.keep()`, `error: "any"`},
+	{`o.user.nmae = 1; out.keep()`, `error: "user.nmae"`},
+	{`r.json()`, "error: each gets only the declared fields"},
+	{`r.value`, "error: each gets only the declared fields"},
+	{`r.valueBytes`, "error: each gets only the declared fields"},
+	{`return o`, "error: returned a value, but called no method of out"},
+}
+
+func TestEach(t *testing.T) {
+	script := `export const paths = ["id", "user.mail", "items.n", "any"]; let earlier; const calls = [`
+	for _, c := range eachCalls {
+		script += "(o, out, r) => { " + c.body + " },\n"
+	}
+	g, err := conformance.Load(t, module(t, script+"];\nexport const each = (o, out, r) => calls[r.key](o, out, r);"), `{}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, c := range eachCalls {
+		c.check(t, g.Run(record.Record{Key: []byte(strconv.Itoa(i)), Value: []byte(order)}))
+	}
+}
+
+// TestEachReadsWhatJSONParseReads covers objects beyond the engine's fast path, and names that are special in JavaScript.
+func TestEachReadsWhatJSONParseReads(t *testing.T) {
+	wide := make([]string, 100)
+	for i := range wide {
+		wide[i] = fmt.Sprintf(`"k%d":%d`, i, i)
+	}
+	g, err := conformance.Load(t, module(t, `export const paths = ["v"];
+		export function each(o, out, r) {
+			if (JSON.stringify(o.v) !== JSON.stringify(JSON.parse(r.key))) throw new Error(JSON.stringify(o.v));
+			out.keep();
+		}`), `{}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, value := range []string{
+		"{" + strings.Join(wide, ",") + "}", `{"__proto__":{"a":1},"7":[],"":{},"é":"山","3":null}`,
+		`[true,false,1e300,-2147483649,9007199254740993,123456789012345678901234567890,1.0,"\u0000"]`,
+		strings.Repeat("[", 60) + strings.Repeat("]", 60),
+	} {
+		got := g.Run(record.Record{Key: []byte(value), Value: []byte(`{"v":` + value + `}`)})
+		if got.Verdicts[0].Kind != pipeline.Kept {
+			t.Errorf("%s: %+v, records %+v", value, got.Verdicts, got.Own)
+		}
+	}
+}
+
+func TestEachRoutesAndPassesTombstones(t *testing.T) {
+	const script = `export const paths = ["n: integer"]; export function each(o, out) { o.n++; out.route("other", 2) }`
+	got := conformance.Run(t, module(t, script), `{}`,
+		record.Record{Value: []byte(`{"n":1,"m":1}`)}, record.Record{}, record.Record{Value: []byte(`{"n":"1"}`)})
+	if r := got.Routed; len(r) != 1 || string(r[0].Value) != `{"n":2,"m":1}` || r[0].Topic != "other" || r[0].Partition != 2 {
+		t.Errorf("routed %+v", r)
+	}
+	if v := got.Verdicts; v[1].Kind != pipeline.Kept || !strings.Contains(v[2].Message, `"n"`) {
+		t.Errorf("verdicts %+v", v)
+	}
+	got = conformance.Run(t, module(t, script+`export const tombstone = (r, out) => out.reject(1, "gone " + r.value)`), `{}`, record.Record{})
+	if got.Verdicts[0].Message != "gone null" {
+		t.Errorf("with a function for tombstones: %+v", got.Verdicts)
+	}
+}
+
+// vectorScript requires the content in the key's first element, and replaces it with the second.
+const vectorScript = `
+	const sorted = (value) => JSON.stringify(value, (_, v) =>
+		v?.constructor === Object ? Object.fromEntries(Object.entries(v).sort()) : v);
+	export function each(o, out, r) {
+		const [decoded, changed] = JSON.parse(r.key);
+		if (sorted(o) !== sorted(decoded)) throw new Error("decoded " + sorted(o));
+		for (const name in o) delete o[name];
+		Object.assign(o, changed);
+		out.keep();
+	}`
+
+func TestFieldVectors(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles the JavaScript engine for each declaration")
+	}
+	var vectors []struct {
+		Name, Value, Result, Error string
+		Declaration                struct{ Paths json.RawMessage }
+		Decoded, Changed           json.RawMessage
+	}
+	if err := json.Unmarshal(readFile(t, "../spec/field-vectors.json"), &vectors); err != nil {
+		t.Fatal(err)
+	}
+	guests := map[string]*conformance.Guest{}
+	for _, v := range vectors {
+		paths := string(v.Declaration.Paths)
+		if paths == "" {
+			continue
+		}
+		if guests[paths] == nil {
+			g, err := conformance.Load(t, module(t, "export const paths = "+paths+";"+vectorScript), `{}`)
+			if err != nil {
+				t.Fatalf("%s: %v", v.Name, err)
+			}
+			guests[paths] = g
+		}
+		want := call{v.Name, v.Result}
+		if v.Error != "" {
+			want.want = "error: " + v.Error
+		}
+		key, _ := json.Marshal([]json.RawMessage{v.Decoded, v.Changed})
+		want.check(t, guests[paths].Run(record.Record{Key: key, Value: []byte(v.Value)}))
+	}
+	if len(guests) == 0 {
+		t.Error("no vector has paths")
+	}
+}

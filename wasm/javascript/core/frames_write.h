@@ -1,0 +1,189 @@
+/* frame_write, a part of engine.c. It reads the properties of plain objects and arrays directly. Any other value takes
+ * a detour through JSON.stringify, which can run JavaScript that changes the objects that are being written.
+ *
+ * The functions take the position in the output and return the next one, or NULL after an exception. */
+
+static uint8_t *put_other(json_writer *w, uint8_t *at, JSValueConst value);
+
+/* The prototypes of objects and of arrays, or NULL if they may have toJSON. They are valid until JavaScript runs. */
+static JSObject *plain_prototypes[2];
+
+static void find_plain_prototypes(JSContext *ctx) {
+    JSObject *array = JS_VALUE_GET_OBJ(ctx->class_proto[JS_CLASS_ARRAY]), *object = array->shape->proto;
+    bool plain = !may_have_to_json(array); /* this covers its own prototype */
+    plain_prototypes[0] = plain ? object : NULL;
+    plain_prototypes[1] = plain ? array : NULL;
+}
+
+static force_inline void frame_store32(uint8_t *at, uint32_t n) { memcpy(at, &n, 4); }
+
+/* put_tagged writes a tag and a word, of which size bytes count. */
+static force_inline uint8_t *put_tagged(json_writer *w, uint8_t *at, uint8_t tag, uint64_t word, size_t size) {
+    if ((at = reserve(w, at, 0)) == NULL) return NULL;
+    *at = tag;
+    json_store(at + 1, word);
+    return at + 1 + size;
+}
+
+/* put_characters is put_text for any string. A lone surrogate becomes U+FFFD. */
+static no_inline uint8_t *put_characters(json_writer *w, uint8_t *at, JSString *s) {
+    if ((at = reserve(w, at, 3 * (size_t)s->len)) == NULL) return NULL;
+    uint8_t *to = at + 4;
+    for (int i = 0; i < (int)s->len;) {
+        uint32_t c = (uint32_t)string_getc(s, &i);
+        to += utf8_encode(to, is_surrogate(c) ? 0xFFFD : c);
+    }
+    frame_store32(at, (uint32_t)(to - at - 4));
+    return to;
+}
+
+/* put_text writes prefix_size bytes of a prefix, the length of a string, and its UTF-8. */
+static force_inline uint8_t *put_text(json_writer *w, uint8_t *at, uint32_t prefix, size_t prefix_size, JSString *s) {
+    uint32_t length = s->len, i = 0;
+    if ((at = reserve(w, at, length)) == NULL) return NULL;
+    frame_store32(at, prefix);
+    at += prefix_size;
+    if (s->is_wide_char) return put_characters(w, at, s);
+    const uint8_t *from = str8(s);
+    uint64_t bits = 0;
+    for (; i + 8 <= length; i += 8) {
+        bits |= json_load(from + i);
+        json_store(at + 4 + i, json_load(from + i));
+    }
+    uint64_t last = json_load(from + i) & (((uint64_t)1 << 8 * (length - i)) - 1);
+    if ((bits | last) & FRAME_NOT_ASCII) return put_characters(w, at, s);
+    json_store(at + 4 + i, last);
+    frame_store32(at, length);
+    return at + 4 + length;
+}
+
+/* put_converted is put_text for a value that it converts to a string and frees. */
+static no_inline uint8_t *put_converted(json_writer *w, uint8_t *at, uint32_t prefix, size_t prefix_size, JSValue value) {
+    JSValue text = JS_ToStringFree(w->ctx, value);
+    if (JS_IsException(text)) return NULL;
+    at = put_text(w, at, prefix, prefix_size, JS_VALUE_GET_STRING(text));
+    JS_FreeValue(w->ctx, text);
+    return at;
+}
+
+static no_inline uint8_t *put_double(json_writer *w, uint8_t *at, double value) {
+    const char *exact = numbers_text(value);
+    if (exact != NULL) return put_converted(w, at, FRAME_JSON, 1, JS_NewString(w->ctx, exact));
+    if (fabs(value) < 0x1p53 && value == (double)(int64_t)value)
+        return put_tagged(w, at, FRAME_INTEGER, (uint64_t)(int64_t)value, 8);
+    return put_tagged(w, at, FRAME_FLOAT, float64_as_uint64(value), 8);
+}
+
+static force_inline uint8_t *put_value(json_writer *w, uint8_t *at, JSValueConst value) {
+    if (JS_VALUE_GET_TAG(value) == JS_TAG_INT) return put_tagged(w, at, FRAME_INTEGER, (uint64_t)(int64_t)JS_VALUE_GET_INT(value), 8);
+    if (JS_TAG_IS_FLOAT64(JS_VALUE_GET_TAG(value))) return put_double(w, at, JS_VALUE_GET_FLOAT64(value));
+    return put_other(w, at, value);
+}
+
+static force_inline bool is_function(JSContext *ctx, JSValueConst value) {
+    return JS_IsObject(value) && JS_VALUE_GET_OBJ(value)->class_id > JS_CLASS_ARRAY && JS_IsFunction(ctx, value);
+}
+
+static force_inline uint8_t *put_object(json_writer *w, uint8_t *at, JSObject *object, uint32_t origin) {
+    if ((at = put_tagged(w, at, FRAME_OBJECT, origin, 8)) == NULL) return NULL;
+    size_t count_at = (size_t)(at - 4 - w->start);
+    uint32_t count = 0;
+    for (int i = 0; i < object->shape->prop_count; i++) {
+        JSShapeProperty property = object->shape->prop[i];
+        JSValue value = object->prop[i].u.value;
+        if ((property.flags & (JS_PROP_ENUMERABLE | JS_PROP_TMASK)) != JS_PROP_ENUMERABLE || property.atom == JS_ATOM_NULL ||
+            is_omitted(value) || is_function(w->ctx, value))
+            continue;
+        if (unlikely(__JS_AtomIsTaggedInt(property.atom))) {
+            at = put_converted(w, at, 0, 4, JS_AtomToString(w->ctx, property.atom));
+        } else {
+            JSString *key = w->ctx->rt->atom_array[property.atom];
+            if (key->atom_type != JS_ATOM_TYPE_STRING) continue;
+            at = put_text(w, at, 0, 4, key);
+        }
+        if (at == NULL || (at = put_value(w, at, value)) == NULL) return NULL;
+        count++;
+    }
+    frame_store32(w->start + count_at, count);
+    if (origin != 0) retain_shape(w->ctx->rt, object->shape); /* with the members that the script has added */
+    return at;
+}
+
+static force_inline uint8_t *put_array(json_writer *w, uint8_t *at, JSObject *array) {
+    uint32_t count = array->u.array.count;
+    at = put_tagged(w, at, FRAME_ARRAY, count, 4);
+    for (uint32_t i = 0; at != NULL && i < count; i++)
+        at = put_value(w, at, array->fast_array && i < array->u.array.count ? array->u.array.u.values[i] : JS_NULL);
+    return at;
+}
+
+/* put_plain writes an object or an array whose members it can read directly. */
+static no_inline uint8_t *put_plain(json_writer *w, uint8_t *at, JSValueConst value, uint32_t origin) {
+    JSObject *object = JS_VALUE_GET_OBJ(value);
+    if (w->depth == FRAME_MAX_DEPTH)
+        return JS_ThrowRangeError(w->ctx, "the value is circular, or nested more than %d levels deep", FRAME_MAX_DEPTH), NULL;
+    w->depth++;
+    js_dup(value);
+    at = object->class_id == JS_CLASS_ARRAY ? put_array(w, at, object) : put_object(w, at, object, origin);
+    release_value(w->ctx->rt, value);
+    w->depth--;
+    return at;
+}
+
+/* put_through_json writes the plain copy that JSON.stringify and JSON.parse make of a value. */
+static no_inline uint8_t *put_through_json(json_writer *w, uint8_t *at, JSValueConst value) {
+    JSContext *ctx = w->ctx;
+    uint32_t origin = origin_of(value);
+    JSValue copy = JS_JSONStringify(ctx, value, JS_UNDEFINED, JS_UNDEFINED);
+    if (JS_IsException(copy)) return NULL;
+    find_plain_prototypes(ctx);
+    if (!JS_IsUndefined(copy)) {
+        size_t length;
+        const char *text = JS_ToCStringLen(ctx, &length, copy);
+        JS_FreeValue(ctx, copy);
+        copy = JS_ParseJSON(ctx, text, length, "<value>");
+        JS_FreeCString(ctx, text);
+        if (JS_IsException(copy)) return NULL;
+    }
+    at = JS_IsObject(copy) ? put_plain(w, at, copy, origin) : put_value(w, at, copy);
+    JS_FreeValue(ctx, copy);
+    return at;
+}
+
+/* is_plain reports whether an object has neither accessors, holes nor toJSON. */
+static force_inline bool is_plain(JSObject *object) {
+    JSShape *shape = object->shape;
+    if (object->class_id == JS_CLASS_ARRAY) {
+        JSValue length = object->prop[0].u.value;
+        if (!object->fast_array || JS_VALUE_GET_TAG(length) != JS_TAG_INT || (uint32_t)JS_VALUE_GET_INT(length) != object->u.array.count)
+            return false;
+        return (shape->prop_count == 1 && shape->proto == plain_prototypes[1]) || !may_have_to_json(object);
+    }
+    bool special = object->class_id != JS_CLASS_OBJECT;
+    for (int i = 0; i < shape->prop_count; i++)
+        special |= ((shape->prop[i].flags & JS_PROP_TMASK) != 0) | (shape->prop[i].atom == JS_ATOM_toJSON);
+    return !special && (shape->proto == plain_prototypes[0] || !may_have_to_json(object));
+}
+
+static no_inline uint8_t *put_other(json_writer *w, uint8_t *at, JSValueConst value) {
+    int tag = JS_VALUE_GET_TAG(value);
+    if (tag == JS_TAG_OBJECT)
+        return is_plain(JS_VALUE_GET_OBJ(value)) ? put_plain(w, at, value, origin_of(value)) : put_through_json(w, at, value);
+    if (tag == JS_TAG_STRING) return put_text(w, at, FRAME_STRING, 1, JS_VALUE_GET_STRING(value));
+    if (tag == JS_TAG_BOOL) return put_tagged(w, at, JS_VALUE_GET_BOOL(value) ? FRAME_TRUE : FRAME_FALSE, 0, 0);
+    if (tag == JS_TAG_STRING_ROPE) return put_converted(w, at, FRAME_STRING, 1, js_dup(value));
+    if (JS_IsBigInt(value)) return put_converted(w, at, FRAME_JSON, 1, js_dup(value));
+    return put_tagged(w, at, FRAME_NULL, 0, 0);
+}
+
+uint8_t *frame_write(JSContext *ctx, JSValueConst object, size_t *length) {
+    enum { FIRST_CAPACITY = 496 }; /* heap.h has a list for this size */
+    json_writer w = {.ctx = ctx, .start = js_malloc_rt(ctx->rt, FIRST_CAPACITY)};
+    w.end = w.start + FIRST_CAPACITY;
+    find_plain_prototypes(ctx);
+    uint8_t *end = put_other(&w, w.start, object);
+    if (end != NULL) return *length = (size_t)(end - w.start), w.start;
+    js_free(ctx, w.start);
+    if (!JS_HasException(ctx)) JS_ThrowRangeError(ctx, "the value is too large");
+    return NULL;
+}
