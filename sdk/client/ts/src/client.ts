@@ -11,6 +11,7 @@ import { ConsumedRecord, decode, encode, type Fetched, type Value } from "./reco
 import { Security } from "./security.js";
 import { percentEncode, statePath, type StateQuery } from "./state.js";
 import { TransactionalProducer } from "./transaction.js";
+import { Transforms } from "./transforms.js";
 import { baseURLs, noContent, postJSON, Transport } from "./transport.js";
 
 /** How a client talks to the broker. */
@@ -125,6 +126,11 @@ export class Client {
   /** The work queue of that name; its `set` makes it. */
   queue(name: string): Queue {
     return new Queue(this.transport, name);
+  }
+
+  /** The calls for modules and write pipelines. */
+  transforms(): Transforms {
+    return new Transforms(this.transport);
   }
 
   /** The calls for links, which copy topics from another cluster. */

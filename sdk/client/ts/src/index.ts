@@ -1,4 +1,4 @@
-export type { DerivationState, Identity, QuotaLimits, Table, TableCopy, TableState } from "./api.gen.js";
+export type { DerivationState, Identity, Module, Pipeline, QuotaLimits, Stage, Table, TableCopy, TableState } from "./api.gen.js";
 export { Client, type ClientOptions, type Topic, type TopicOptions } from "./client.js";
 export type { Connector, ConnectorFields, Connectors, Links, Promotion, Redelivery, Sinks } from "./connectors.js";
 export { Consumer, type ConsumerOptions } from "./consumer.js";
@@ -13,3 +13,4 @@ export type { ACL, Security, Token } from "./security.js";
 export type { TLSOptions } from "./tls.js";
 export { TransactionalProducer, type Transaction } from "./transaction.js";
 export type { StateQuery } from "./state.js";
+export type { Language, Precondition, Transforms } from "./transforms.js";

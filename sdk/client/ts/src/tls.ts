@@ -15,7 +15,7 @@ export interface TLSOptions {
 /** The part of a fetch request that the transport uses. */
 export interface Outgoing {
   method: string;
-  body: string | null;
+  body: string | Uint8Array<ArrayBuffer> | null;
   headers: Record<string, string>;
   signal: AbortSignal;
 }
@@ -37,7 +37,7 @@ interface HTTP {
   Agent: new (options: object) => object;
   request(url: string, options: object, respond: (response: Incoming) => void): {
     on(event: "error", listener: (error: Error) => void): void;
-    end(body?: string): void;
+    end(body?: string | Uint8Array): void;
   };
 }
 

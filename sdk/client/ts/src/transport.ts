@@ -20,7 +20,7 @@ export const binaryFetch = "application/vnd.wasmill.fetch";
 export interface Call {
   method?: string;
   query?: Record<string, string>;
-  body?: string;
+  body?: string | Uint8Array<ArrayBuffer>;
   headers?: Record<string, string>;
   /** How long the broker may take in addition to the timeout, in milliseconds. */
   wait?: number;
