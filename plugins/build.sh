@@ -33,8 +33,13 @@ cp Cargo.lock "$workspace/"
 awk '{ sub("[.][.]/sdk/rust", "sdk"); print } $0 == "[workspace]" { print "exclude = [\"sdk\"]" }' Cargo.toml >"$workspace/Cargo.toml"
 
 rm -f ../bin/cargo/"$target"/release/*.wasm # of plugins that are gone; cargo puts the others back
-RUSTFLAGS="$flags $paths" "$CARGO" build --manifest-path "$workspace/Cargo.toml" --locked --offline --release \
-    --target "$target" --target-dir ../bin/cargo
+build() {
+    RUSTFLAGS="$flags $paths" "$CARGO" build --manifest-path "$workspace/Cargo.toml" --locked --offline --release \
+        --target "$target" --target-dir ../bin/cargo "$@"
+}
+# The crates of one build share the features of their libraries, and validate needs all those of regex.
+build --workspace --exclude validate
+build --package validate
 
 if [ $# -gt 0 ]; then
     mkdir -p "$1"

@@ -168,7 +168,7 @@ func randomPattern(rng *rand.Rand, groups *int) (pattern string) {
 	return pattern
 }
 
-// Most of these searches backtrack. Long texts, other characters and some syntax make them continue in the library.
+// The pattern decides which engine finds the groups.
 func TestGroupsOfRegularExpressionsAgreeWithGo(t *testing.T) {
 	rng := rand.New(rand.NewPCG(7, 8))
 	for range 600 {

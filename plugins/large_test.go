@@ -90,7 +90,7 @@ func TestOrdinaryPatternsTakeTheLargestRecord(t *testing.T) {
 		`timeout|refused|unreachable`, `\w+@\w+\.com`, `.*fatal.*\d{5}`,
 		`(?i)\b(timeout|refused|error|fatal|panic|denied|failed|abort|killed|corrupt)\b`,
 	} {
-		literal := "'" + strings.ReplaceAll(pattern, `\`, `\\`) + "'"
+		literal := patternLiteral(pattern)
 		expectNoFailure(t, "filter", `{"keep":`+quoted("value.data matches "+literal)+`}`, largeTexts)
 		expectNoFailure(t, "cel", `{"keep":`+quoted("value.data.matches("+literal+")")+`}`, largeTexts)
 		expectNoFailure(t, "compute", `{"value":`+quoted("replaceRegex(value.data, "+literal+", '')")+`}`, largeTexts)

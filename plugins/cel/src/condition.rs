@@ -1,28 +1,26 @@
 //! Compiles and evaluates expressions.
 
-use crate::{compare, variables};
+use crate::needs::Needs;
+use crate::term::{Term, Translator};
+use crate::{compare, patterns, variables};
 use interpreter::common::types::{CelBool, CelString};
 use interpreter::parser::Parser;
 use interpreter::{add_member_overload, add_overload, Context, Env, ExecutionError, IdedExpr, Value};
-use regex_lite::Regex;
-use std::cell::RefCell;
 use std::sync::Arc;
 
 /// Names that CEL defines.
 const TYPES: [&str; 11] =
     ["bool", "bytes", "double", "int", "list", "map", "null_type", "optional", "string", "type", "uint"];
 
-/// Patterns can come from records, so the cache is bounded.
-const MAX_PATTERNS: usize = 32;
-
-thread_local! {
-    static PATTERNS: RefCell<Vec<Regex>> = const { RefCell::new(Vec::new()) };
+pub struct Condition {
+    program: IdedExpr,
+    /// `None` if only the interpreter can evaluate it.
+    pub term: Option<Term>,
 }
 
-pub struct Condition(IdedExpr);
-
 impl Condition {
-    pub fn new(text: &str) -> Result<Self, String> {
+    /// Adds what the condition reads of the value to `needs`.
+    pub fn new(text: &str, needs: &mut Needs, translator: &mut Translator) -> Result<Self, String> {
         let mut program = Parser::default().parse(text).map_err(|e| {
             let first = e.errors.first().map(|e| format!("at line {}, column {}: {}", e.pos.0, e.pos.1, e.msg));
             format!("is not valid CEL {}", first.unwrap_or_default())
@@ -39,17 +37,19 @@ impl Condition {
         if references.has_function("timestamp") || references.has_function("duration") {
             return Err("uses timestamp() or duration(), which are not supported; compare milliseconds".into());
         }
+        needs.add(&program);
+        let term = translator.term(&program);
         compare::rewrite(&mut program);
-        Ok(Condition(program))
+        Ok(Condition { program, term })
     }
 
     pub fn uses(&self, variable: &str) -> bool {
-        self.0.references().has_variable(variable)
+        self.program.references().has_variable(variable)
     }
 
     /// The error does not quote the record, unlike most of the library's messages: it reaches dead-letter headers.
     pub fn holds(&self, scope: &Context) -> Result<bool, String> {
-        let why = match scope.resolve(&self.0) {
+        let why = match scope.resolve(&self.program) {
             Ok(Value::Bool(result)) => return Ok(result),
             Ok(_) => "the result is not a boolean".into(),
             Err(ExecutionError::NoSuchKey(_)) => "a field is missing; test it with has()".into(),
@@ -78,14 +78,6 @@ pub fn context() -> Context<'static, 'static> {
 }
 
 fn matches(text: &CelString, pattern: &CelString) -> Result<CelBool, ExecutionError> {
-    PATTERNS.with_borrow_mut(|patterns| {
-        if let Some(regex) = patterns.iter().find(|regex| regex.as_str() == pattern.inner()) {
-            return Ok(regex.is_match(text.inner()).into());
-        }
-        let regex = Regex::new(pattern.inner()).map_err(|e| ExecutionError::function_error("matches", e))?;
-        let found = regex.is_match(text.inner());
-        patterns.truncate(MAX_PATTERNS - 1);
-        patterns.push(regex);
-        Ok(found.into())
-    })
+    let found = patterns::is_match(text.as_bytes(), pattern.as_bytes());
+    found.map(CelBool::from).map_err(|e| ExecutionError::function_error("matches", e))
 }

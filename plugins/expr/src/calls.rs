@@ -1,10 +1,10 @@
 //! Declares the functions, and checks their arguments when an expression is read.
 
 use crate::functions::{Clock, Function, Math, Text};
-use crate::pattern::Pattern;
 use crate::term::{Case, Term};
 use crate::{time, Expr, Literal};
 use float::Rounding;
+use pattern::Finder;
 use std::cmp::Ordering;
 
 const ANY: usize = usize::MAX;
@@ -104,12 +104,12 @@ fn whole(arg: &Term) -> Option<i64> {
     Some(n.floor()).filter(|&floor| n.compare(floor.into()).is_eq())
 }
 
-fn pattern(args: &[Term]) -> Result<Box<Pattern>, String> {
+fn pattern(args: &[Term]) -> Result<Box<Finder>, String> {
     let text = String::from_utf8_lossy(quoted(args.get(1), "a regular expression")?);
-    Pattern::new(&text).map_err(|e| format!("has a wrong regular expression: {e}"))
+    Finder::new(&text).map_err(|e| format!("has a wrong regular expression: {e}"))
 }
 
-fn group(pattern: &Pattern, number: Option<i64>) -> Result<usize, String> {
+fn group(pattern: &Finder, number: Option<i64>) -> Result<usize, String> {
     let number = number.and_then(|n| usize::try_from(n).ok()).filter(|&n| n <= pattern.groups());
     number.ok_or_else(|| format!("needs the number of a group, from 0 to {}", pattern.groups()))
 }

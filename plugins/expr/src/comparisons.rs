@@ -4,11 +4,11 @@
 use crate::lexer::Token;
 use crate::operands::LITERALS;
 use crate::parser::Parser;
-use crate::pattern::Pattern;
 use crate::relation::{Comparison, Relation};
 use crate::term::Term;
 use crate::{calls, time, Expr, Literal, Subject, Test};
 use json::digits;
+use pattern::Pattern;
 use std::cmp::Ordering::{self, Equal, Greater, Less};
 use std::ops::Range;
 

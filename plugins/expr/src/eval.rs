@@ -164,7 +164,7 @@ fn passes_any_test(seen: Seen, test: &Test) -> Truth {
         Test::Contains(literal) => contains(seen, literal),
         Test::StartsWith(start) => with_text(seen, |t| bytes::starts_with(t, start)),
         Test::EndsWith(end) => with_text(seen, |t| t.ends_with(end)),
-        Test::Matches(pattern) => with_text(seen, |t| pattern.is_match(&String::from_utf8_lossy(t))),
+        Test::Matches(pattern) => with_text(seen, |t| pattern.is_match(t)),
     }
 }
 

@@ -2,7 +2,6 @@
 
 use crate::decimal::Decimal;
 use crate::numeral;
-use crate::pattern::Pattern;
 use crate::scope::Facts;
 use crate::term::Term;
 use crate::text;
@@ -10,6 +9,7 @@ use crate::time::{self, Date, DAY};
 use crate::value::Value;
 use float::Rounding;
 use json::elements;
+use pattern::Finder;
 use std::cmp::Ordering;
 use std::ops::ControlFlow;
 
@@ -29,9 +29,9 @@ pub enum Function {
     ParseTime(Option<Vec<u8>>),
     FormatTime(time::Format),
     /// With the number of the group.
-    Extract(Box<Pattern>, usize),
+    Extract(Box<Finder>, usize),
     /// With the pieces of the replacement: each text is followed by a group.
-    ReplaceRegex(Box<Pattern>, Vec<(Vec<u8>, Option<usize>)>),
+    ReplaceRegex(Box<Finder>, Vec<(Vec<u8>, Option<usize>)>),
 }
 
 impl Function {
@@ -112,7 +112,7 @@ impl<'a> Facts<'a> {
             Function::Text(function) => self.edit(*function, text, args),
             Function::Extract(pattern, group) => {
                 let text = self.to_unicode(text)?;
-                pattern.search(text, 0)?;
+                pattern.search(text, 0, *group > 0)?;
                 pattern.group(text, *group)
             }
             Function::ReplaceRegex(pattern, pieces) => self.replace_matches(self.to_unicode(text)?, pattern, pieces),
@@ -224,11 +224,11 @@ impl<'a> Facts<'a> {
     }
 
     #[inline(never)]
-    fn replace_matches(&self, text: &str, pattern: &Pattern, pieces: &[(Vec<u8>, Option<usize>)]) -> Option<&'a [u8]> {
-        let scratch = self.scratch;
+    fn replace_matches(&self, text: &str, pattern: &Finder, pieces: &[(Vec<u8>, Option<usize>)]) -> Option<&'a [u8]> {
+        let (scratch, groups) = (self.scratch, pieces.iter().any(|piece| piece.1 > Some(0)));
         scratch.build(|| {
             let (mut done, mut from) = (None, 0); // the end of the last match; the start of the next search
-            while let Some((start, end)) = (from <= text.len()).then(|| pattern.search(text, from)).flatten() {
+            while let Some((start, end)) = (from <= text.len()).then(|| pattern.search(text, from, groups)).flatten() {
                 // An empty match directly after another does not count.
                 if done != Some(end) {
                     scratch.append(&text.as_bytes()[done.unwrap_or(0)..start])?;

@@ -2,7 +2,6 @@
 //! startsWith 'test-'`. docs/ready-made.md describes the language. The broker finds the operands of an expression itself,
 //! in core/stream/builtin, and must agree with the lexer.
 
-mod backtrack;
 mod calls;
 mod comparisons;
 mod decimal;
@@ -13,7 +12,6 @@ mod lexer;
 mod numeral;
 mod operands;
 mod parser;
-mod pattern;
 mod relation;
 mod scope;
 mod short;

@@ -2,12 +2,12 @@
 
 use crate::eval::any;
 use crate::functions::{Function, Text};
-use crate::pattern::Pattern;
 use crate::scope::Facts;
 use crate::term::Term;
 use crate::value::Value;
 use crate::{text, Literal, Truth};
 use json::elements;
+use pattern::Pattern;
 use std::cmp::Ordering;
 
 /// A test that is more than the comparison of a part of the record with a literal.
@@ -97,7 +97,7 @@ impl<'a> Facts<'a> {
             (Relation::Contains(right), _) => json::contains(only_text(left)?, text(right)?),
             (Relation::StartsWith(right), _) => only_text(left)?.starts_with(text(right)?),
             (Relation::EndsWith(right), _) => only_text(left)?.ends_with(text(right)?),
-            (Relation::Matches(pattern), _) => pattern.is_match(&String::from_utf8_lossy(only_text(left)?)),
+            (Relation::Matches(pattern), _) => pattern.is_match(only_text(left)?),
         })
     }
 

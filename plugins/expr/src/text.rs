@@ -1,22 +1,8 @@
 //! Operations on text. Positions count characters of UTF-8.
 
+pub use pattern::is_ascii;
 use std::ops::ControlFlow;
 use wasmill::bytes::{find, only, positions, starts_with};
-
-/// Where a part, which is not empty, first occurs from an index on.
-#[inline(always)]
-pub fn position(text: &[u8], mut from: usize, part: &[u8]) -> Option<usize> {
-    loop {
-        from = find(text, from, [only(part[0])]);
-        if text.len() - from < part.len() {
-            return None;
-        }
-        if part.len() == 1 || starts_with(&text[from..], part) {
-            return Some(from);
-        }
-        from += 1;
-    }
-}
 
 /// Visits the pieces between the occurrences of a separator, which is not empty, until `visit` breaks.
 #[inline(always)]
@@ -61,11 +47,6 @@ pub fn count(text: &[u8], part: &[u8]) -> i64 {
 pub fn unescaped(json: &[u8]) -> Option<&[u8]> {
     let [b'"', inner @ .., _] = json else { return None };
     (find(inner, 0, [only(b'\\')]) == inner.len()).then_some(inner)
-}
-
-#[inline(never)]
-pub fn is_ascii(text: &[u8]) -> bool {
-    find(text, 0, [(0x80, 0xff)]) == text.len()
 }
 
 fn starts_character(c: u8) -> bool {

@@ -6,29 +6,28 @@
 use crate::exact::INEXACT;
 use crate::rules::{Property, Rule, Rules, ARRAY, BOOLEAN, FRACTION, INTEGER, NULL, OBJECT, STRING};
 use crate::token::{self, next, FAILED};
-use boon::Schemas;
+use boon::{SchemaIndex, Schemas};
 use wasmill::bytes::{equal, starts_with};
 
 /// The deepest nesting that serde_json accepts.
 const MAX_DEPTH: usize = 127;
 
-/// In a longer text, no part is passed to boon. If the text is invalid, boon would process that part twice, which could
-/// exhaust the fuel.
-const MAX_MIXED_BYTES: usize = 32 << 10;
+/// No longer part is passed to boon. If the text is invalid, boon would process that part twice.
+const MAX_PART_BYTES: usize = 32 << 10;
 
 /// Up to this many properties are compared one by one.
 const FEW_PROPERTIES: usize = 8;
 
 /// Whether the text is JSON and certainly satisfies the schema.
 pub fn is_valid(text: &[u8], rules: &Rules, schemas: &Schemas) -> bool {
-    let check = Check { rules: &rules.all, schemas: (text.len() <= MAX_MIXED_BYTES).then_some(schemas) };
+    let check = Check { rules: &rules.all, schemas };
     next(text, check.value(text, 0, &rules.all[rules.root], 0)).0 == text.len()
 }
 
 /// Its methods return the end of the value that they accept, or `FAILED`. `depth` containers surround the value.
 struct Check<'a> {
     rules: &'a [Rule],
-    schemas: Option<&'a Schemas>,
+    schemas: &'a Schemas,
 }
 
 impl Check<'_> {
@@ -91,15 +90,25 @@ impl Check<'_> {
     #[inline(never)]
     fn examine(&self, value: &[u8], rule: &Rule) -> bool {
         if let Some(schema) = rule.library {
-            let Some(schemas) = self.schemas else { return false };
-            return serde_json::from_slice(value).is_ok_and(|value| schemas.validate(&value, schema).is_ok());
+            return self.ask_library(value, schema);
         }
         let within = match value[0] {
-            b'"' => rule.length.is_none_or(|(shortest, longest)| has_length(value, shortest, longest)),
+            b'"' => {
+                rule.length.is_none_or(|(shortest, longest)| has_length(value, shortest, longest))
+                    && rule.pattern.as_ref().is_none_or(|(pattern, schema)| {
+                        pattern.is_match(&json::text(value)).unwrap_or_else(|| self.ask_library(value, *schema))
+                    })
+            }
             b'-' | b'0'..=b'9' => rule.range.is_none_or(|(least, most)| is_between(value, least, most)),
             _ => true,
         };
         within && rule.choices.as_ref().is_none_or(|choices| is_among(value, choices))
+    }
+
+    #[inline(never)]
+    fn ask_library(&self, value: &[u8], schema: SchemaIndex) -> bool {
+        value.len() <= MAX_PART_BYTES
+            && serde_json::from_slice(value).is_ok_and(|value| self.schemas.validate(&value, schema).is_ok())
     }
 }
 

@@ -3,6 +3,7 @@
 mod check;
 mod decimal;
 mod exact;
+mod patterns;
 mod rules;
 mod token;
 

@@ -2,9 +2,11 @@
 //!
 //! A subschema becomes a rule only if all of its keywords are known here. Any other subschema is left to boon.
 
+use crate::patterns::LazyPattern;
 use boon::SchemaIndex;
 use serde_json::{Map, Value};
 use std::collections::HashMap;
+use std::rc::Rc;
 
 // The JSON Schema types, as bits of `Rule::types`.
 pub const NULL: u8 = 1;
@@ -24,12 +26,14 @@ const MAX_DEPTH: usize = 64;
 /// The constraints on one value. Other rules are referred to by their index.
 pub struct Rule {
     pub types: u8,
-    /// Set if the value's text must be examined: by `range`, `length`, `choices` or `library`.
+    /// Set if the value's text must be examined: by `range`, `length`, `pattern`, `choices` or `library`.
     pub examine: bool,
     /// The inclusive bounds of a number.
     pub range: Option<(f64, f64)>,
     /// The inclusive bounds of the number of characters of a string.
     pub length: Option<(usize, usize)>,
+    /// With the subschema, for the strings on which only boon can decide.
+    pub pattern: Option<(Rc<LazyPattern>, SchemaIndex)>,
     /// The allowed values, as JSON texts.
     pub choices: Option<Vec<Vec<u8>>>,
     /// The subschema against which boon validates the value.
@@ -58,6 +62,7 @@ impl Rule {
             examine: false,
             range: None,
             length: None,
+            pattern: None,
             choices: None,
             library: None,
             properties: Vec::new(),
@@ -84,7 +89,14 @@ impl Rules {
         }
         let recent = |url: &Value| url == "https://json-schema.org/draft/2020-12/schema";
         let ignore_formats = !formats && schema.get("$schema").is_none_or(recent);
-        let mut builder = Builder { schema, ignore_formats, library, all: vec![Rule::any()], known: HashMap::new() };
+        let mut builder = Builder {
+            schema,
+            ignore_formats,
+            library,
+            all: vec![Rule::any()],
+            known: HashMap::new(),
+            patterns: HashMap::new(),
+        };
         let root = builder.subschema(schema, String::new(), 0)?;
         builder.all[root].library.is_none().then_some(Rules { all: builder.all, root })
     }
@@ -107,6 +119,7 @@ struct Builder<'a> {
     all: Vec<Rule>,
     /// The rule for each URL fragment, including unfinished rules, to which recursive schemas refer.
     known: HashMap<String, usize>,
+    patterns: HashMap<String, Rc<LazyPattern>>,
 }
 
 impl<'a> Builder<'a> {
@@ -157,12 +170,20 @@ impl<'a> Builder<'a> {
     /// Returns `None` if a keyword, or its form, is not supported.
     fn rule(&mut self, keywords: &Map<String, Value>, fragment: &str, depth: usize) -> Option<Rule> {
         let mut rule = Rule::any();
-        for (keyword, value) in keywords.iter().filter(|(keyword, _)| !self.is_annotation(keyword, fragment)) {
-            if !matches!(keyword.as_str(), "properties" | "required" | "additionalProperties" | "items") {
-                constrain(&mut rule, keyword, value)?;
+        for (keyword, value) in keywords {
+            match keyword.as_str() {
+                _ if self.is_annotation(keyword, fragment) => (),
+                "properties" | "required" | "additionalProperties" | "items" => (),
+                "pattern" => {
+                    let text = value.as_str()?;
+                    let pattern = self.patterns.entry(text.into()).or_insert_with(|| LazyPattern::new(text).into());
+                    rule.pattern = Some((pattern.clone(), (self.library)(fragment)?));
+                }
+                _ => constrain(&mut rule, keyword, value)?,
             }
         }
-        rule.examine = rule.range.is_some() || rule.length.is_some() || rule.choices.is_some();
+        rule.examine =
+            rule.range.is_some() || rule.length.is_some() || rule.pattern.is_some() || rule.choices.is_some();
         let mut child = |schema: &Value, place: &str| {
             (!schema.is_array()).then(|| self.subschema(schema, format!("{fragment}/{place}"), depth))?
         };
