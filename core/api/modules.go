@@ -86,6 +86,8 @@ type DryRun struct {
 	Inputs []DerivationInput `json:"inputs,omitempty" schema:"nullable"`
 	// With inputs: the topic of each record, in the order of the records.
 	RecordTopics []string `json:"record_topics,omitempty" schema:"nullable"`
+	// Afterwards, repeat the records for this many milliseconds, and return bench. Not with inputs.
+	BenchMS int `json:"bench_ms,omitempty" schema:"nullable min=0 max=10000"`
 }
 
 // Plugin describes a built-in plugin.
@@ -114,6 +116,16 @@ type DryRunResult struct {
 	MissingTopics []string `json:"missing_topics,omitempty"`
 	// The findings that setting the stage would report, apart from those that verdicts and missing_topics show.
 	Warnings []string `json:"warnings,omitempty"`
+	// Absent without bench_ms, or if the module fails on every record.
+	Bench *DryRunBench `json:"bench,omitempty"`
+}
+
+// DryRunBench is the cost of repeated runs of the records that the module does not fail on.
+type DryRunBench struct {
+	Records int64  `json:"records"` // Records processed in all runs.
+	CPUNS   int64  `json:"cpu_ns"`  // CPU time of the broker during those runs, at most their elapsed time.
+	Fuel    int64  `json:"fuel"`    // Fuel used by those runs.
+	Profile []byte `json:"profile"` // Fuel by function in further runs, in the format of pprof.
 }
 
 // DryRunLine is a line that the module logged, or wrote to standard output or standard error.

@@ -99,12 +99,15 @@ type StageStats struct {
 	Failed    int64 `json:"failed"`
 	Fuel      int64 `json:"fuel"`       // Fuel used by the module, in units of about an instruction.
 	ElapsedNS int64 `json:"elapsed_ns"` // Time in the module.
+	// Instances that were replaced because a call failed. The records of such a call are repeated on a new instance, and may pass.
+	Replaced int64 `json:"replaced,omitempty"`
 }
 
 // Counts are all numbers of the stage that add up.
 func (s *StageStats) Counts() []*int64 {
 	return []*int64{
 		&s.Records, &s.Kept, &s.Emitted, &s.Routed, &s.DeadLettered, &s.Dropped, &s.Rejected, &s.Failed, &s.Fuel, &s.ElapsedNS,
+		&s.Replaced,
 	}
 }
 

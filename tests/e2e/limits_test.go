@@ -143,9 +143,10 @@ func TestFiguresOfStages(t *testing.T) {
 	got := must(c.Pipeline(deadline(t), "in"))(t).Stats[0]
 	want := client.StageStats{
 		Module: "commands@1", Records: 6, Kept: 2, Emitted: 1, Routed: 2, Dropped: 1, Failed: 1, DeadLettered: 1,
-		Fuel: got.Fuel, ElapsedNS: got.ElapsedNS,
+		Fuel: got.Fuel, ElapsedNS: got.ElapsedNS, Replaced: got.Replaced,
 	}
-	if got != want || got.Fuel == 0 || got.ElapsedNS == 0 {
+	if got != want || got.Replaced < 2 || // the batch, and the record alone
+		got.Fuel == 0 || got.ElapsedNS == 0 {
 		t.Errorf("the pipeline did %+v, want %+v", got, want)
 	}
 	metrics := string(call(t, b, "GET", "/metrics", nil).Body)

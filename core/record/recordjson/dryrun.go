@@ -19,12 +19,13 @@ type DryRun struct {
 	Tables          []string
 	Inputs          []byte // JSON; nil for none
 	RecordTopics    []string
+	BenchMS         int
 	Text            bool
 	Script, Plugin  *string // a draft of the module; nil for none
 }
 
 // ReadDryRun reads {"topic","partition","place","config","on_error","dead_letter_topic","limits","output","decode",
-// "encode","schema_id","tables","inputs","record_topics","position","text","script","plugin","records"}. Otherwise it is
+// "encode","schema_id","tables","inputs","record_topics","bench_ms","position","text","script","plugin","records"}. Otherwise it is
 // like Read.
 func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 	r.begin(body)
@@ -70,6 +71,8 @@ func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 			d.Inputs, _, err = s.anyValue()
 		case "record_topics":
 			err = unmarshalValue(s, &d.RecordTopics, at, "record_topics must be a list of topic names")
+		case "bench_ms":
+			err = unmarshalValue(s, &d.BenchMS, at, "bench_ms must be an integer")
 		case "text":
 			d.Text, err = optionalBool(s)
 		case "config":
@@ -77,7 +80,7 @@ func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 		case "records":
 			err = r.list()
 		default:
-			err = s.errorAt(at, "unknown member %q; the body has topic, partition, place, config, on_error, dead_letter_topic, limits, output, decode, encode, schema_id, tables, inputs, record_topics, position, text, script, plugin and records", clip(name))
+			err = s.errorAt(at, "unknown member %q; the body has topic, partition, place, config, on_error, dead_letter_topic, limits, output, decode, encode, schema_id, tables, inputs, record_topics, bench_ms, position, text, script, plugin and records", clip(name))
 		}
 		return err
 	})

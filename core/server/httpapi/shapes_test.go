@@ -53,6 +53,7 @@ func TestHandWrittenAnswersFitTheShapes(t *testing.T) {
 	dryRun := &broker.DryRunResult{
 		Module: "m@1", Elapsed: 5, Fuel: 6, Logs: []api.DryRunLine{{Level: "info", Line: `"said"`}}, LogsOmitted: 7,
 		Metrics: map[string]int64{"seen": 8}, MissingTopics: []string{"none"}, Warnings: []string{"odd"},
+		Bench: &api.DryRunBench{Records: 1, CPUNS: 2, Fuel: 3, Profile: []byte{4}},
 		Verdicts: []broker.DryRunVerdict{
 			{Index: 0, Verdict: "rejected", Failed: true, Code: 42, Message: "no key"},
 			{Index: 1, Verdict: "kept", Fuel: 9, Elapsed: 10, Outputs: []broker.DryRunOutput{{

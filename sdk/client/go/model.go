@@ -25,6 +25,7 @@ type (
 	DryRunResult  = api.DryRunResult
 	DryRunVerdict = api.DryRunVerdict
 	DryRunOutput  = api.DryRunOutput
+	DryRunBench   = api.DryRunBench
 
 	OnError            = api.OnError
 	Stage              = api.Stage

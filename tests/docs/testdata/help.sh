@@ -44,7 +44,7 @@ wasmill module get redact --output builtin.wasm
 variant builtin.wasm a | tee redact.wasm >build/redact.wasm
 echo '{"value": {"email": "a@b.c", "status": 200}}' >samples.ndjson
 echo 'export function transform(record, out) { out.keep(); }' >redact.js
-examples module 'module get' 'module keygen' 'module sign' 'module push' 'module test' 'module show' 'module logs'
+examples module 'module get' 'module keygen' 'module sign' 'module push' 'module test' 'module bench' 'module show' 'module logs'
 
 # Records
 seq 1300 | sed 's/.*/{"id":&,"email":"a@b.c"}/' >orders.json

@@ -944,6 +944,18 @@ export interface Difference {
   differs: string[];
 }
 
+/** DryRunBench is the cost of repeated runs of the records that the module does not fail on. */
+export interface DryRunBench {
+  /** Records processed in all runs. */
+  records: Int;
+  /** CPU time of the broker during those runs, at most their elapsed time. */
+  cpu_ns: Int;
+  /** Fuel used by those runs. */
+  fuel: Int;
+  /** Fuel by function in further runs, in the format of pprof. */
+  profile: string;
+}
+
 /** DryRunLine is a line that the module logged, or wrote to standard output or standard error. */
 export interface DryRunLine {
   level: "debug" | "info" | "warn" | "error";
@@ -988,6 +1000,8 @@ export interface DryRunRequest {
   inputs?: DerivationInput[] | null;
   /** With inputs: the topic of each record, in the order of the records. */
   record_topics?: string[] | null;
+  /** Afterwards, repeat the records for this many milliseconds, and return bench. Not with inputs. */
+  bench_ms?: number | null;
 }
 
 /** DryRunResult is the response to a dry run. */
@@ -1008,6 +1022,8 @@ export interface DryRunResult {
   missing_topics?: string[];
   /** The findings that setting the stage would report, apart from those that verdicts and missing_topics show. */
   warnings?: string[];
+  /** Absent without bench_ms, or if the module fails on every record. */
+  bench?: DryRunBench;
 }
 
 /** DryRunVerdict is the outcome of one record. Its outputs are the records that it would become. */
@@ -2502,6 +2518,8 @@ export interface StageStats {
   fuel: Int;
   /** Time in the module. */
   elapsed_ns: Int;
+  /** Instances that were replaced because a call failed. The records of such a call are repeated on a new instance, and may pass. */
+  replaced?: Int;
 }
 
 /** StateEntry is a key with its value. Each is text if it is valid UTF-8, and base64 otherwise. */

@@ -28,13 +28,17 @@ func (svc *Derivations) askDerived(ctx context.Context, id uint64, begun bool) (
 	if svc.Leaders.Peers == nil {
 		return d, nil
 	}
-	q := remote.Question{Call: peerapi.CallDerivation, Message: &peerapi.Derivation{ID: id, Begun: begun}, Repeatable: true}
 	var mu sync.Mutex // covers d and err
 	var wait sync.WaitGroup
 	for _, other := range svc.Fresh.Others() {
 		wait.Go(func() {
-			var answer peerapi.Derived
-			_, failure := svc.Leaders.Call(ctx, other, q, &answer)
+			var answer peerapi.DerivedInstances
+			q := remote.Question{Call: peerapi.CallDerivationInstances, Message: &peerapi.Derivation{ID: id, Begun: begun}, Repeatable: true}
+			into := peerapi.Message(&answer)
+			if !svc.Meta.Image().Upgraded() {
+				q.Call, into = peerapi.CallDerivation, &answer.Derived
+			}
+			_, failure := svc.Leaders.Call(ctx, other, q, into)
 			mu.Lock()
 			defer mu.Unlock()
 			if failure != nil && !q.MayRepeat(failure) {

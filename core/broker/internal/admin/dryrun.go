@@ -40,6 +40,9 @@ type DryRunChecks struct {
 
 // DryRun implements broker.Broker.DryRun.
 func (svc *Modules) DryRun(ctx context.Context, name string, version int, req DryRunRequest, checks DryRunChecks) (*DryRunResult, error) {
+	if err := req.checkBench(); err != nil {
+		return nil, err
+	}
 	if req.Draft != nil {
 		return svc.dryRunDraft(ctx, name, req, checks)
 	}
@@ -113,7 +116,10 @@ func (svc *Modules) dryRun(
 		return nil, fmt.Errorf("%s: %w", spec.Name, err)
 	}
 	done.Warnings = checks.Inspect(ctx, trial, run)
-	return done, measureAlone(ctx, trial, run, done.Verdicts)
+	if err = measureAlone(ctx, trial, run, done.Verdicts); err == nil && req.BenchMS > 0 {
+		done.Bench, err = bench(ctx, trial, run, done.Verdicts, time.Duration(req.BenchMS)*time.Millisecond)
+	}
+	return done, err
 }
 
 func (r *DryRunResult) setNotes(notes *engine.Trial) {
@@ -137,9 +143,16 @@ func (svc *Modules) addVerdicts(to *DryRunResult, trial *Trial, result *pipeline
 }
 
 // measureAlone runs each record in a call of its own, and notes what that takes: a call with many tells only the sum. Those
-// that the module fails on are left out, as each may take all the fuel that there is.
+// that the module fails on are left out, as each may take all the fuel that there is. The instance is new, because a
+// stage's fuel must also cover what a module sets up on first use.
 func measureAlone(ctx context.Context, trial *Trial, run *TrialRun, verdicts []DryRunVerdict) error {
+	trial, err := trial.reopen(ctx)
+	if err != nil {
+		return err
+	}
+	defer trial.Close()
 	records := run.Records
+	defer func() { run.Records = records }()
 	for i := range verdicts {
 		if verdicts[i].Failed {
 			continue

@@ -31,6 +31,7 @@ type DryRunRequest struct {
 	Inputs           []api.DerivationInput
 	RecordTopics     []string
 	RecordPartitions []int32
+	BenchMS          int // as in api.DryRun
 }
 
 // Destination returns the topic of the records that the stage does not route.
@@ -55,6 +56,7 @@ type DryRunResult struct {
 	Metrics       map[string]int64
 	MissingTopics []string // outputs name them: the stage would fail on those records
 	Warnings      []string // as in api.DryRunResult
+	Bench         *api.DryRunBench
 }
 
 // DryRunVerdict is what became of one record. Outputs are the records that it would become.

@@ -38,6 +38,8 @@ type Trial struct {
 
 	svc      *Modules
 	pipeline *transform.Pipeline
+	// reopen returns another trial of the stage, with new instances.
+	reopen func(context.Context) (*Trial, error)
 }
 
 // TrialRun is the input and the result of one run.
@@ -72,6 +74,7 @@ func (svc *Modules) openTrial(ctx context.Context, loader *transform.Loader, spe
 		p.Detach()
 	}
 	t := &Trial{TrialSpec: spec, Module: p.StageName(0), svc: svc, pipeline: p}
+	t.reopen = func(ctx context.Context) (*Trial, error) { return svc.openTrial(ctx, loader, spec, authorized) }
 	if name, version, err := metadata.ParseModuleRef(t.Module); err == nil {
 		if m := loader.Image().Module(name, version); m != nil { // it can have been deleted since
 			t.SHA256 = m.SHA256

@@ -13,31 +13,32 @@ type Call uint8
 
 // The calls. A number never gets another meaning.
 const (
-	CallProduce       Call = 1 + iota // Produce, answered with Produced
-	CallAppend                        // Append, answered with Appended
-	CallPosition                      // Position, answered with PositionIs
-	CallSync                          // Sync, answered with Done
-	CallFetch                         // Fetch, answered with Fetched
-	CallResolve                       // Resolve, answered with Offset
-	CallDeleteRecords                 // DeleteRecords, answered with Offset
-	CallCheckKey                      // CheckKey, answered with Done
-	CallPlan                          // Plan, answered with PlanIs
-	CallDescribe                      // Describe, answered with Described
-	_                                 // sent only to brokers before format version 8
-	CallDerivation                    // Derivation, answered with Derived
-	CallMeasure                       // Measure, answered with Measured
-	CallClaim                         // Claim, answered with PositionIs
-	CallCoordinate                    // Coordinate, answered with Coordinated
-	CallProduceIn                     // ProduceIn, answered with Produced
-	CallFetchEpochs                   // Fetch, answered with FetchedEpochs
-	CallValidate                      // Validate, answered with Validated
-	CallOnBehalf                      // OnBehalf, answered with Charged
-	CallAppendThrough                 // AppendThrough, answered with Appended
-	CallReport                        // Report, answered with Reported
-	CallDescribeTiers                 // Describe, answered with DescribedTiers
-	CallMeasureTiers                  // Measure, answered with MeasuredTiers
-	CallReportTimers                  // Report, answered with ReportedTimers
-	CallReportClocks                  // Report, answered with ReportedClocks; agreed version 21
+	CallProduce             Call = 1 + iota // Produce, answered with Produced
+	CallAppend                              // Append, answered with Appended
+	CallPosition                            // Position, answered with PositionIs
+	CallSync                                // Sync, answered with Done
+	CallFetch                               // Fetch, answered with Fetched
+	CallResolve                             // Resolve, answered with Offset
+	CallDeleteRecords                       // DeleteRecords, answered with Offset
+	CallCheckKey                            // CheckKey, answered with Done
+	CallPlan                                // Plan, answered with PlanIs
+	CallDescribe                            // Describe, answered with Described
+	_                                       // sent only to brokers before format version 8
+	CallDerivation                          // Derivation, answered with Derived
+	CallMeasure                             // Measure, answered with Measured
+	CallClaim                               // Claim, answered with PositionIs
+	CallCoordinate                          // Coordinate, answered with Coordinated
+	CallProduceIn                           // ProduceIn, answered with Produced
+	CallFetchEpochs                         // Fetch, answered with FetchedEpochs
+	CallValidate                            // Validate, answered with Validated
+	CallOnBehalf                            // OnBehalf, answered with Charged
+	CallAppendThrough                       // AppendThrough, answered with Appended
+	CallReport                              // Report, answered with Reported
+	CallDescribeTiers                       // Describe, answered with DescribedTiers
+	CallMeasureTiers                        // Measure, answered with MeasuredTiers
+	CallReportTimers                        // Report, answered with ReportedTimers
+	CallReportClocks                        // Report, answered with ReportedClocks; agreed version 21
+	CallDerivationInstances                 // Derivation, answered with DerivedInstances; agreed version 21
 )
 
 // version is that of all messages.

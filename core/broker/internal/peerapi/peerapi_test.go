@@ -70,6 +70,7 @@ var answers = []struct {
 		Failures: []api.StageFailures{{Stage: 1, Module: "m@1", Records: 2, BreakerOpen: true, LastAt: time.UnixMilli(1000).UTC(), LastError: "e"}},
 		Stats:    []api.StageStats{{Stage: 1, Module: "m@1", Records: 1, Kept: 2, Emitted: 3, Routed: 4, DeadLettered: 5, Dropped: 6, Rejected: 7, Failed: 8, Fuel: 9, ElapsedNS: 10}},
 	}, "01000102036d40310401d00f01650102036d4031020406080a0c0e1012141e000000"},
+	{&DerivedInstances{Derived{Stats: []api.StageStats{{Replaced: 3}}}}, "010000010000000000000000000000000611000000"},
 	{&MeasuredTiers{Measured{Partitions: []MeasuredPartition{{TopicID: 300}, {TopicID: 300, Number: 1, Tier: sampleTier}}}},
 		"0102ac02000000ac02020000000102040608016514000000"},
 	{&DescribedTiers{Described{States: []api.PartitionState{{Partition: 1, Tier: sampleTier}}}}, "0101020000000000000102040608016510000000"},

@@ -194,7 +194,19 @@ func codeStats(c *coder, s *api.StageStats) {
 	integer(c, &s.Stage)
 	c.text(&s.Module)
 	for _, count := range s.Counts() {
-		c.int64(count)
+		if count != &s.Replaced { // see DerivedInstances
+			c.int64(count)
+		}
+	}
+}
+
+// DerivedInstances is Derived with the replaced instances of each stage.
+type DerivedInstances struct{ Derived }
+
+func (m *DerivedInstances) code(c *coder) {
+	m.Derived.code(c)
+	for i := range m.Stats {
+		c.int64(&m.Stats[i].Replaced)
 	}
 }
 

@@ -111,6 +111,8 @@ func (a *Server) dispatch(ctx context.Context, r peerRequest) ([]byte, error) {
 		return carryOut(ctx, r, a.describe)
 	case peerapi.CallDerivation:
 		return carryOut(ctx, r, a.derivation)
+	case peerapi.CallDerivationInstances:
+		return carryOut(ctx, r, a.derivationInstances)
 	case peerapi.CallReport:
 		return carryOut(ctx, r, a.report)
 	case peerapi.CallReportTimers:
@@ -257,6 +259,14 @@ func (a *Server) derivation(ctx context.Context, m *peerapi.Derivation, _ []byte
 	p := a.Derivations.Pipeline(m.ID) // last: what failed before the offsets above is in it
 	answer.Failures, answer.Stats = shape.Failures(p.Failures()), shape.Stats(p.Stats())
 	return answer, err
+}
+
+func (a *Server) derivationInstances(ctx context.Context, m *peerapi.Derivation, _ []byte) (*peerapi.DerivedInstances, error) {
+	answer, err := a.derivation(ctx, m, nil)
+	if err != nil {
+		return nil, err
+	}
+	return &peerapi.DerivedInstances{Derived: *answer}, nil
 }
 
 func (a *Server) reportClocks(_ context.Context, m *peerapi.Report, _ []byte) (*peerapi.ReportedClocks, error) {

@@ -114,7 +114,7 @@ func Stats(stats []pipeline.Stats) []api.StageStats {
 		return api.StageStats{
 			Stage: s.Stage, Module: s.Module, Records: int64(s.In), Kept: int64(s.Kept), Emitted: int64(s.Emitted),
 			Routed: int64(s.Routed), DeadLettered: int64(s.DeadLettered), Dropped: int64(s.Dropped), Rejected: int64(s.Rejected),
-			Failed: int64(s.Failed), Fuel: s.Fuel, ElapsedNS: int64(s.Took),
+			Failed: int64(s.Failed), Fuel: s.Fuel, ElapsedNS: int64(s.Took), Replaced: int64(s.Replaced),
 		}
 	})
 }

@@ -943,6 +943,18 @@ export interface Difference {
   differs: string[];
 }
 
+/** DryRunBench is the cost of repeated runs of the records that the module does not fail on. */
+export interface DryRunBench {
+  /** Records processed in all runs. */
+  records: number;
+  /** CPU time of the broker during those runs, at most their elapsed time. */
+  cpu_ns: number;
+  /** Fuel used by those runs. */
+  fuel: number;
+  /** Fuel by function in further runs, in the format of pprof. */
+  profile: string;
+}
+
 /** DryRunLine is a line that the module logged, or wrote to standard output or standard error. */
 export interface DryRunLine {
   level: "debug" | "info" | "warn" | "error";
@@ -987,6 +999,8 @@ export interface DryRunRequest {
   inputs?: DerivationInput[] | null;
   /** With inputs: the topic of each record, in the order of the records. */
   record_topics?: string[] | null;
+  /** Afterwards, repeat the records for this many milliseconds, and return bench. Not with inputs. */
+  bench_ms?: number | null;
 }
 
 /** DryRunResult is the response to a dry run. */
@@ -1007,6 +1021,8 @@ export interface DryRunResult {
   missing_topics?: string[];
   /** The findings that setting the stage would report, apart from those that verdicts and missing_topics show. */
   warnings?: string[];
+  /** Absent without bench_ms, or if the module fails on every record. */
+  bench?: DryRunBench;
 }
 
 /** DryRunVerdict is the outcome of one record. Its outputs are the records that it would become. */
@@ -2501,6 +2517,8 @@ export interface StageStats {
   fuel: number;
   /** Time in the module. */
   elapsed_ns: number;
+  /** Instances that were replaced because a call failed. The records of such a call are repeated on a new instance, and may pass. */
+  replaced?: number;
 }
 
 /** StateEntry is a key with its value. Each is text if it is valid UTF-8, and base64 otherwise. */

@@ -37,7 +37,7 @@ func (a commands) moduleCommand() *cobra.Command {
   wasmill module list`,
 	})
 	cmd.AddCommand(a.modulePush(), a.moduleList(), a.moduleShow(), a.moduleGet(), a.moduleTest(), a.moduleLogs(), a.moduleDelete())
-	cmd.AddCommand(a.moduleSign(), a.moduleKeygen())
+	cmd.AddCommand(a.moduleBench(), a.moduleSign(), a.moduleKeygen())
 	return cmd
 }
 
@@ -207,9 +207,7 @@ func (a commands) moduleDelete() *cobra.Command {
 }
 
 func (a commands) moduleTest() *cobra.Command {
-	var in client.DryRun
-	var file, config string
-	var tableFlags []string
+	var flags trialFlags
 	cmd := &cobra.Command{
 		Use:   "test {NAME[@VERSION] | FILE}",
 		Short: "Run a module on sample records without writing them",
@@ -225,80 +223,18 @@ and metrics, any missing topics, and the warnings that setting the stage would c
 		Args:              cmdline.Args(1, 1),
 		ValidArgsFunction: a.Arguments(completion.Modules),
 		RunE: func(cmd *cobra.Command, given []string) error {
-			var err error
-			if in.Decode && isModuleFile(given[0]) {
-				return exit.Usagef(cmd, "--decode needs the broker's schema registry: push the module, then test it by name")
-			}
-			if in.Encode != "" && isModuleFile(given[0]) {
-				return exit.Usagef(cmd, "--encode needs the broker's schema registry: push the module, then test it by name")
-			}
-			var tables sampleTables
-			if in.Tables, tables, err = parseTableFlags(tableFlags, isModuleFile(given[0])); err != nil {
-				return exit.Usagef(cmd, "--table: %w", err)
-			}
-			if config != "" {
-				if in.Config, err = cmdline.JSONArgument(config); err != nil {
-					return exit.Usagef(cmd, "--config: %w", err)
-				}
-			}
-			text, err := cmdline.ReadFile(file, a.In)
-			if err != nil {
-				return exit.Usagef(cmd, "--file: %w", err)
-			}
-			if in.Records, err = sampleRecords(text); err != nil {
-				return exit.Usagef(cmd, "%s: %w", file, err)
-			}
-			return a.withModule(cmd, given[0], func(c *client.Client, name string, version int) error {
-				return tables.with(cmd.Context(), c, func() error {
-					return a.dryRun(cmd.Context(), c, client.Module{Name: name, Version: version}, in, isModuleFile(given[0]))
+			return a.dryRun(cmd, given[0], &flags, func(res *client.DryRunResult) error {
+				return a.Output(res, func(w io.Writer) error {
+					if flags.run.Decode || flags.run.Encode != "" {
+						schemas.NewDecoder(cmd.Context(), a.Env).ReadableOutputs(res)
+					}
+					return a.verdictTable(w, res, isModuleFile(given[0]))
 				})
 			})
 		},
 	}
-	fl := cmd.Flags()
-	fl.StringVarP(&file, "file", "f", "-", "file with the records, - for standard input")
-	fl.StringVar(&config, "config", "", "configuration of the module, JSON or @FILE")
-	fl.StringArrayVar(&tableFlags, "table", nil,
-		"lookup table that the module may read: `NAME` in the broker, or NAME=FILE with NDJSON records for a module file (repeatable)")
-	dryRunFlags(cmd, &in)
+	flags.add(cmd)
 	return cmd
-}
-
-// dryRunFlags adds the flags that describe the stage of a dry run.
-func dryRunFlags(cmd *cobra.Command, in *client.DryRun) {
-	fl := cmd.Flags()
-	fl.StringVar(&in.Topic, "topic", "test", "topic name passed to the module")
-	fl.Int32Var(&in.Partition, "partition", 0, "partition passed to the module")
-	fl.StringVar(&in.Place, "place", "write", "write, view or derivation; a module that keeps state runs as a derivation")
-	fl.StringVar((*string)(&in.OnError), "on-error", "", "policy for records that the module fails on: reject, skip, drop, dead_letter or pause")
-	fl.StringVar(&in.DeadLetterTopic, "dead-letter-topic", "", "topic of --on-error dead_letter")
-	fl.StringVar(&in.Output, "output", "", "output topic of a derivation (default: --topic)")
-	fl.BoolVar(&in.Decode, "decode", false, "give the module Avro, Protobuf and JSON Schema values as JSON")
-	fl.StringVar(&in.Encode, "encode", "", "format of the output values: json, subject:NAME or destination")
-	fl.Int64Var(&in.Limits.FuelPerRecord, "fuel", 0, "instruction limit per record (default: as in a stage)")
-	fl.Func("memory", "memory limit per instance, a `size` such as 128MiB (default: as in a stage)", func(text string) (err error) {
-		in.Limits.MemoryBytes, err = cmdline.ParseMemory(text)
-		return err
-	})
-	completion.Values(cmd, "place", "write", "view", "derivation")
-	completion.Values(cmd, "on-error", "reject", "skip", "drop", "dead_letter", "pause")
-}
-
-// dryRun runs a module on records and shows the result; alone says that the broker is there for this alone, and has no topics.
-func (a commands) dryRun(ctx context.Context, c *client.Client, m client.Module, in client.DryRun, alone bool) error {
-	res, err := c.DryRunModule(ctx, m.Name, m.Version, in)
-	if err != nil {
-		return err
-	}
-	for _, text := range res.Warnings {
-		fmt.Fprintln(a.Err, "warning:", display.EscapeControls(text))
-	}
-	return a.Output(res, func(w io.Writer) error {
-		if in.Decode || in.Encode != "" {
-			schemas.NewDecoder(ctx, a.Env).ReadableOutputs(res)
-		}
-		return a.verdictTable(w, res, alone)
-	})
 }
 
 // sampleRecords reads NDJSON into the records of a dry run.

@@ -48,5 +48,17 @@ func (a commands) statTable(w io.Writer, stats []client.StageStats) error {
 			display.Count(s.Failed), display.Count(s.DeadLettered), display.Count(s.Fuel / each), time.Duration(s.ElapsedNS / each),
 		})
 	}
-	return display.Render(w, t)
+	if err := display.Render(w, t); err != nil {
+		return err
+	}
+	for _, s := range stats {
+		if s.Replaced == 0 {
+			continue
+		}
+		fmt.Fprintf(w, "\nStage %d (%s) has replaced %s after failed calls.\n", s.Stage, s.Module, display.Plural(s.Replaced, "instance"))
+		if s.Failed == 0 {
+			fmt.Fprintln(w, "All records passed when they were repeated. The module may leak memory, or need more memory or fuel for a whole batch.")
+		}
+	}
+	return nil
 }

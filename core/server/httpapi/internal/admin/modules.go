@@ -234,7 +234,7 @@ func dryRunRequest(d *recordjson.DryRun, input []broker.InputRecord) broker.DryR
 		Topic: d.Topic, Partition: d.Partition, Place: d.Place, Config: d.Config, OnError: api.OnError(d.OnError),
 		DeadLetterTopic: d.DeadLetterTopic, Output: d.Output, Decode: d.Decode, Position: d.Position,
 		Encode: d.Encode, SchemaID: d.SchemaID, Tables: d.Tables, Records: make([]record.Record, len(input)),
-		RecordTopics: d.RecordTopics, RecordPartitions: make([]int32, len(input)),
+		RecordTopics: d.RecordTopics, RecordPartitions: make([]int32, len(input)), BenchMS: d.BenchMS,
 	}
 	for i := range input {
 		if req.RecordPartitions[i] = input[i].Partition; input[i].Partition == broker.AnyPartition {
@@ -274,6 +274,9 @@ func appendDryRun(dst []byte, res *broker.DryRunResult, text bool) []byte {
 	}
 	if len(res.Warnings) > 0 {
 		dst = appendMember(dst, "warnings", res.Warnings)
+	}
+	if res.Bench != nil {
+		dst = appendMember(dst, "bench", res.Bench)
 	}
 	return append(dst, '}')
 }
