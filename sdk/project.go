@@ -93,7 +93,7 @@ func (p *Project) run(ctx context.Context, out io.Writer, commands [][]string, e
 var tools = map[string]struct{ variable, install string }{
 	"go":    {"GO", "get Go from https://go.dev/dl"},
 	"clang": {"CLANG", "install clang and lld, for example with: apt install clang lld"},
-	"cargo": {"CARGO", "get Rust from https://rustup.rs, then: rustup target add wasm32-unknown-unknown"},
+	"cargo": {"CARGO", "get Rust from https://rustup.rs, then: rustup target add wasm32-wasip1"},
 	"npm":   {"NPM", "get Node.js from https://nodejs.org"},
 	"node":  {"NODE", "get Node.js from https://nodejs.org"},
 }

@@ -22,7 +22,7 @@ import (
 //
 //go:embed go/*.go go/wasmilltest/*.go go/jsonscan/*.go go/timezone/*.go go/members/*.go
 //go:embed c/*.h
-//go:embed rust/src
+//go:embed rust/src rust/derive/Cargo.toml rust/derive/src
 //go:embed assemblyscript/*.ts assemblyscript/testing.js
 //go:embed js/wasmill.d.ts
 //go:embed all:templates
@@ -62,8 +62,11 @@ var languages = map[string]language{
 		"transform.c", "runs transform_test.c natively, and the cases in the module", "clang and lld (Debian: `apt install clang lld`)", "router",
 	},
 	"rust": {
-		map[string]string{"rust/src": "wasmill-sdk/src", "rust/src/json": "wasmill-sdk/src/json"},
-		"src/lib.rs", "runs the tests in src/lib.rs natively, and the cases in the module", "Rust with the target wasm32-unknown-unknown (`rustup target add wasm32-unknown-unknown`)", "router",
+		map[string]string{
+			"rust/src": "wasmill-sdk/src", "rust/src/json": "wasmill-sdk/src/json", "rust/src/fields": "wasmill-sdk/src/fields",
+			"rust/derive": "wasmill-sdk/derive", "rust/derive/src": "wasmill-sdk/derive/src",
+		},
+		"src/lib.rs", "runs the tests in src/lib.rs natively, and the cases in the module", "Rust with the target wasm32-wasip1 (`rustup target add wasm32-wasip1`)", "typed",
 	},
 	"ts": {
 		map[string]string{

@@ -26,11 +26,12 @@ func newProject(t *testing.T, lang string) string {
 
 func TestEveryProjectIsComplete(t *testing.T) {
 	files := map[string][]string{
-		"js":   {"my-transform.js"},
-		"go":   {"go.mod", "main.go", "main_test.go", "wasmill-sdk/go.mod", "wasmill-sdk/wasmill.go", "wasmill-sdk/wasmilltest/wasmilltest.go", "wasmill-sdk/jsonscan/scan.go"},
-		"c":    {"transform.c", "transform_test.c", "wasmill.h", "wasmill_json.h", "wasmill_test.h"},
-		"rust": {"Cargo.toml", ".cargo/config.toml", "src/lib.rs", "wasmill-sdk/Cargo.toml", "wasmill-sdk/src/lib.rs", "wasmill-sdk/src/json/mod.rs"},
-		"ts":   {"package.json", "assembly/index.ts", "assembly/tsconfig.json", "assembly/wasmill.ts", "assembly/json.ts", "tests/testing.js", "tests/transform.test.js"},
+		"js": {"my-transform.js"},
+		"go": {"go.mod", "main.go", "main_test.go", "wasmill-sdk/go.mod", "wasmill-sdk/wasmill.go", "wasmill-sdk/wasmilltest/wasmilltest.go", "wasmill-sdk/jsonscan/scan.go"},
+		"c":  {"transform.c", "transform_test.c", "wasmill.h", "wasmill_json.h", "wasmill_test.h"},
+		"rust": {"Cargo.toml", ".cargo/config.toml", "src/lib.rs", "wasmill-sdk/Cargo.toml", "wasmill-sdk/src/lib.rs", "wasmill-sdk/src/json/mod.rs",
+			"wasmill-sdk/src/fields/mod.rs", "wasmill-sdk/derive/Cargo.toml", "wasmill-sdk/derive/src/lib.rs"},
+		"ts": {"package.json", "assembly/index.ts", "assembly/tsconfig.json", "assembly/wasmill.ts", "assembly/json.ts", "tests/testing.js", "tests/transform.test.js"},
 
 		"typescript": {"index.ts", "wasmill.d.ts", "package.json", "tsconfig.json", ".gitignore"},
 	}
@@ -60,7 +61,7 @@ func noneLeft(t *testing.T, dir string) {
 			return err
 		}
 		text, err := os.ReadFile(file)
-		copied := strings.Contains(filepath.ToSlash(file), "wasmill-sdk/src/") // Rust's format strings double a brace
+		copied := strings.Contains(file, "wasmill-sdk") && filepath.Ext(file) == ".rs" // Rust's format strings double a brace
 		if strings.Contains(string(text), "{{") && !copied || strings.HasSuffix(file, ".tmpl") {
 			t.Errorf("%s is not filled in", file)
 		}

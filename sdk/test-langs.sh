@@ -34,9 +34,9 @@ test_c() {
 }
 
 test_rust() {
-    project rust target/wasm32-unknown-unknown/release/my_transform.wasm src/lib.rs
+    project rust target/wasm32-wasip1/release/my_transform.wasm src/lib.rs
     "$SDK/rust/build.sh"
-    (cd "$SDK/rust" && "$CARGO" test --quiet && "$CARGO" check --quiet --no-default-features --target wasm32-unknown-unknown)
+    (cd "$SDK/rust" && "$CARGO" test --quiet --features derive && "$CARGO" check --quiet --no-default-features --target wasm32-unknown-unknown)
 }
 
 test_ts() {
@@ -58,7 +58,8 @@ test_js() { # the module takes the place of the one in git while its tests are b
 langs=${*:-c rust ts js}
 for lang in $langs; do
     case $lang in
-    c | rust | ts | js) "toolchain_$lang" ;;
+    c | ts | js) "toolchain_$lang" ;;
+    rust) toolchain_rust_wasi ;;
     *) fail "test-langs.sh: no language $lang; there are c, rust, ts and js" ;;
     esac
 done
@@ -66,6 +67,6 @@ export CLANG="${CLANG:-}" CARGO="${CARGO:-}"
 go build -o "$work/wasmill" ../cmd/wasmill
 export SDK="$work/sdk" # built anew there, and tested in the place of what stands in git
 mkdir -p "$SDK" "$PROJECTS"
-cp -r toolchains.sh c rust assemblyscript "$SDK"
+cp -r toolchains.sh spec c rust assemblyscript "$SDK"
 for lang in $langs; do "test_$lang"; done
 [ "$langs" = js ] || go test -count=1 -tags langs ./langs

@@ -53,17 +53,22 @@ toolchain_ts() {
     command -v npm >/dev/null || debian nodejs npm
 }
 
-# has_target RUSTC: whether the standard library for guests is there.
+# has_target TARGET: whether Rust's standard library for a target is there, or rustup can add it.
 has_target() {
-    [ -d "$("$1" --print target-libdir --target wasm32-unknown-unknown 2>/dev/null)" ]
+    [ -d "$(rustc --print target-libdir --target "$1" 2>/dev/null)" ] || { command -v rustup >/dev/null && rustup target add "$1"; }
+}
+
+# toolchain_rust_wasi is toolchain_rust with the target of new projects.
+toolchain_rust_wasi() {
+    toolchain_rust
+    has_target wasm32-wasip1 || fail "Rust lacks the target wasm32-wasip1: install it with rustup, and try again"
 }
 
 # toolchain_rust sets CARGO. Where rustup cannot fetch the standard library for guests, Debian's compiler builds it from
 # source: it is installed beside rustup's, which stays what the path finds.
 toolchain_rust() {
     CARGO=${CARGO:-cargo}
-    if command -v rustc >/dev/null && has_target rustc; then return; fi
-    if command -v rustup >/dev/null && rustup target add wasm32-unknown-unknown && has_target rustc; then return; fi
+    if has_target wasm32-unknown-unknown; then return; fi
     debian cargo-web rustc-web rust-web-src lld-19
     CARGO=/usr/bin/cargo
     export RUSTC=/usr/bin/rustc RUSTC_BOOTSTRAP=1 CARGO_UNSTABLE_BUILD_STD=std,panic_abort

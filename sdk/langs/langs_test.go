@@ -3,13 +3,18 @@
 package langs_test
 
 import (
+	"bytes"
 	"cmp"
+	"context"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/sdk/conformance"
+	"github.com/wasmill/wasmill/wasm/engine"
 )
 
 var languages = []struct {
@@ -17,7 +22,7 @@ var languages = []struct {
 	locked []string
 	panic  string // what the guest panic fails with
 }{
-	{"rust", []string{"build.sh", "Cargo.toml", "src/*.rs", "src/*/*.rs", "examples/*.rs", "guests/*.wasm"},
+	{"rust", []string{"build.sh", "Cargo.toml", "src/*.rs", "src/*/*.rs", "derive/Cargo.toml", "derive/src/*.rs", "examples/*.rs", "guests/*.wasm"},
 		"panic: the value is there at examples/panic.rs:11"},
 	{"assemblyscript", []string{"build.sh", "package.json", "*.ts", "examples/*.ts", "guests/*.wasm"},
 		"the value is there at examples/panic.ts:7"},
@@ -30,6 +35,29 @@ func read(t *testing.T, file ...string) []byte {
 		t.Fatal(err)
 	}
 	return text
+}
+
+func TestRustStack(t *testing.T) { conformance.Stack(t, rustGuest(t, "stack")) }
+
+func TestRustPrintsToTheLog(t *testing.T) {
+	var log bytes.Buffer
+	e, err := engine.New(engine.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = e.Close(context.Background()) })
+	g, err := conformance.LoadInto(t, e, rustGuest(t, "stack"), `{}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	g.Run(record.Record{Value: []byte("ab")})
+	if !strings.Contains(log.String(), `line="2 levels"`) {
+		t.Errorf("the log is %q", &log)
+	}
+}
+
+func rustGuest(t *testing.T, name string) []byte {
+	return read(t, cmp.Or(os.Getenv("SDK"), ".."), "rust", "guests", name+".wasm")
 }
 
 func TestLanguages(t *testing.T) {

@@ -17,6 +17,10 @@ func TestProjects(t *testing.T) {
 		t.Fatalf("no modules in PROJECTS (%v): run sdk/test-langs.sh", err)
 	}
 	for _, file := range modules {
-		t.Run(filepath.Base(file), func(t *testing.T) { conformance.Project(t, read(t, file)) })
+		check := conformance.Project
+		if filepath.Base(file) == "rust.wasm" {
+			check = conformance.TypedProject
+		}
+		t.Run(filepath.Base(file), func(t *testing.T) { check(t, read(t, file)) })
 	}
 }

@@ -4,15 +4,15 @@
 # fails when a source has moved on without them.
 set -eu
 cd "$(dirname "$0")"
-target=wasm32-unknown-unknown
+target=wasm32-wasip1
 # shellcheck source=../toolchains.sh
 . ../toolchains.sh
-toolchain_rust # sets CARGO
+toolchain_rust_wasi # sets CARGO
 
-flags="-C target-feature=+simd128 -C link-arg=-zstack-size=65536"
+flags="-C target-feature=+simd128 -C link-arg=--export=__stack_pointer"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-RUSTFLAGS="$flags --remap-path-prefix=$PWD=." "$CARGO" build --release --examples --target $target --target-dir "$work"
+RUSTFLAGS="$flags --remap-path-prefix=$PWD=." "$CARGO" build --release --examples --features derive --target $target --target-dir "$work"
 mkdir -p guests
 rm -f guests/*.wasm
 for source in examples/*.rs; do
@@ -24,7 +24,7 @@ chmod 644 guests/*.wasm
     echo "# Written by build.sh. SHA-256 of every source and of the guest that it became."
     echo "toolchain $("${RUSTC:-rustc}" --version)"
     echo "flags $flags"
-    for file in build.sh Cargo.toml src/*.rs src/*/*.rs examples/*.rs guests/*.wasm; do
+    for file in build.sh Cargo.toml src/*.rs src/*/*.rs derive/Cargo.toml derive/src/*.rs examples/*.rs guests/*.wasm; do
         echo "sha256 $(sha256sum "$file" | cut -d' ' -f1) $file"
     done
 } >guests.lock

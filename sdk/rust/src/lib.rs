@@ -1,5 +1,5 @@
-//! Guest SDK for Wasmill transforms in Rust, without dependencies, for the target
-//! `wasm32-unknown-unknown`.
+//! Guest SDK for Wasmill transforms in Rust, without dependencies, for the targets
+//! `wasm32-wasip1` and `wasm32-unknown-unknown`.
 //!
 //! ```ignore
 //! struct NotEmpty;
@@ -21,10 +21,10 @@
 //! wasmill::transform!(NotEmpty);
 //! ```
 //!
-//! A record about which a transform says nothing is dropped. [`json`] reads and writes JSON, and `testing` runs a transform
-//! natively in `cargo test`.
+//! A record about which a transform says nothing is dropped. [`fields`] has the broker decode values into a struct,
+//! [`json`] reads and writes JSON text, and `testing` runs a transform natively in `cargo test`.
 //!
-//! Link with `-zstack-size=65536`: Rust's default stack of 1 MiB is cleared for every instance. Compile with
+//! Link with `--export=__stack_pointer`, so that the broker recognizes a stack overflow. Compile with
 //! `-C target-feature=+simd128`: loops over bytes are several times faster.
 //!
 //! The crate needs `alloc` alone. Without its feature `std` a `no_std` transform has an allocator of its own, and a panic
@@ -41,6 +41,7 @@ mod batch;
 mod block;
 mod bulk;
 pub mod bytes;
+pub mod fields;
 mod host;
 pub mod json;
 mod output;
@@ -51,8 +52,11 @@ pub mod testing;
 
 pub use batch::{Batch, Headers, Place, Record};
 pub use bulk::Bulk;
+pub use fields::{Each, EachOutput};
 pub use host::{config, log, metric_add, now, principal, random, Level};
 pub use output::{Emission, NewValue, Output, Part};
+#[cfg(feature = "derive")]
+pub use wasmill_derive::Fields;
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -83,6 +87,10 @@ pub trait Transform: Sized {
     /// Called for every record, in order. A panic fails the call; expected bad data is
     /// rejected, which is far cheaper.
     fn record(&mut self, r: &Record, out: &mut Output);
+
+    /// Declares the fields of an `Each` to the broker.
+    #[doc(hidden)]
+    fn declare() {}
 }
 
 /// Logs why and where the module panics, which the broker shows beside the failure: the trap that follows says nothing.
@@ -149,6 +157,7 @@ impl<T: Transform> Module<T> {
     }
 
     pub fn fields(&self) -> u32 {
+        T::declare();
         self.transform.as_ref().map_or(T::FIELDS, T::fields)
     }
 

@@ -17,6 +17,7 @@ const FLAGS: usize = 1;
 const INHERIT_KEY: u32 = 4;
 const INHERIT_VALUE: u32 = 8;
 const INHERIT_HEADERS: u32 = 16;
+const VALUE_IS_FRAME: u32 = 32;
 
 /// A part of an emitted record.
 #[derive(Clone, Copy)]
@@ -125,7 +126,18 @@ impl Output {
     /// input record unless that is kept.
     #[inline(always)]
     pub fn emit(&mut self, e: &Emission) {
-        let mut action = self.action(EMIT).with_bytes(8, self.arena.copy(e.topic.as_bytes()));
+        self.add_emission(self.action(EMIT), e);
+    }
+
+    /// `emit` for a value that is a frame of declared fields.
+    #[inline(always)]
+    pub(crate) fn emit_frame(&mut self, e: &Emission) {
+        self.add_emission(self.action(EMIT).with(FLAGS, VALUE_IS_FRAME), e);
+    }
+
+    #[inline(always)]
+    fn add_emission(&mut self, action: Action, e: &Emission) {
+        let mut action = action.with_bytes(8, self.arena.copy(e.topic.as_bytes()));
         if let Some(partition) = e.partition {
             action = action.with_partition(partition);
         }

@@ -25,6 +25,7 @@
 //! Records go through the same encoding as in a broker. A transform that breaks the rules of the ABI fails the test.
 
 use crate::batch::{i64_at, u32_at, Headers};
+use crate::fields::{Fields, Frame, NewFrame};
 use crate::{json, Batch, Level, Output, Place, Transform, HEADERS, KEY, NULL, TIMESTAMP, VALUE};
 use alloc::{borrow::ToOwned, string::String, vec, vec::Vec};
 use core::cell::RefCell;
@@ -52,6 +53,18 @@ impl Input {
 
     pub fn value(value: impl AsRef<[u8]>) -> Self {
         Input { value: Some(value.as_ref().to_owned()), ..Default::default() }
+    }
+
+    /// A record for an `Each`, whose value has these fields.
+    pub fn fields(value: &impl Fields) -> Self {
+        Input::value(NewFrame::default().of(value))
+    }
+
+    /// The fields of a record that an `Each` has passed on.
+    pub fn to_fields<T: Fields>(&self) -> T {
+        let mut value = T::empty();
+        value.read(Frame(self.value.as_ref().expect("the record has a value")), 0);
+        value
     }
 
     /// Adds a header.
@@ -246,8 +259,9 @@ impl<T: Transform> Runner<T> {
             let written = self.written(a, &records[index]);
             let here = written.topic == self.topic && written.partition.map_or(true, |p| p == self.partition);
             assert!(kind != 2 || !here, "record {index} is routed to where it is");
+            let unchanged = a[1] & 32 != 0 && Input { offset: 0, ..records[index].clone() } == written.record;
             match verdict {
-                _ if kind == 1 => *verdict = Verdict::Kept,
+                _ if kind == 1 || here && unchanged => *verdict = Verdict::Kept,
                 Verdict::Dropped | Verdict::Routed if here => *verdict = Verdict::Changed,
                 Verdict::Dropped => *verdict = Verdict::Routed,
                 _ => (),
