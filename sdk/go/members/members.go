@@ -119,11 +119,8 @@ func space(b []byte, i int) int {
 
 // special returns the position of the next quote, backslash or control character, or the end.
 func special(b []byte, i int) int {
-	const ones, highs = 0x0101010101010101, 0x8080808080808080
 	for ; i+8 <= len(b); i += 8 {
-		w := binary.LittleEndian.Uint64(b[i : i+8 : i+8])
-		// Flipping bit 1 turns a quote into 0x20, and leaves the control characters below it.
-		if found := ((w ^ 2*ones - 0x21*ones) | (w ^ '\\'*ones - ones)) &^ w & highs; found != 0 {
+		if found := specialBits(binary.LittleEndian.Uint64(b[i : i+8 : i+8])); found != 0 {
 			return i + bits.TrailingZeros64(found)>>3
 		}
 	}
@@ -131,6 +128,13 @@ func special(b []byte, i int) int {
 		i++
 	}
 	return i
+}
+
+// specialBits is 0 if none of 8 bytes is special. Otherwise its lowest bit is in the first such byte.
+func specialBits(w uint64) uint64 {
+	const ones, highs = 0x0101010101010101, 0x8080808080808080
+	// Flipping bit 1 turns a quote into 0x20, and leaves the control characters below it.
+	return ((w ^ 2*ones - 0x21*ones) | (w ^ '\\'*ones - ones)) &^ w & highs
 }
 
 func value(b []byte, i, depth int) int {
@@ -246,7 +250,15 @@ func number(b []byte, i int) int {
 }
 
 func digits(b []byte, i int) int {
+	const zeros, highs = 0x3030303030303030, 0x8080808080808080
 	from := i
+	for i+8 <= len(b) { // without a branch for each digit, which a processor cannot predict
+		w := binary.LittleEndian.Uint64(b[i:i+8:i+8]) ^ zeros
+		n := bits.TrailingZeros64((w+0x7676767676767676|w)&highs) >> 3
+		if i += n; n < 8 {
+			break
+		}
+	}
 	for uint(i) < uint(len(b)) && b[i]-'0' <= 9 {
 		i++
 	}

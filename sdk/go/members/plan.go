@@ -66,6 +66,7 @@ type node struct {
 	origin                         int     // the offset of an object's origin in its own slot, or -1
 	bits                           int     // of a number
 	perSecond                      int64   // of a time that can be an integer
+	word, mask, caseBits           uint64  // to compare a name of up to 8 bytes at once
 	lengths                        uint64  // a bit for the length of each field's name, modulo 64
 	fields                         []*node // without the origin
 	of                             *node
@@ -195,6 +196,12 @@ func (p *Plan) addFields(n *node, fields []declared, depth int) error {
 }
 
 func (n *node) add(field *node) {
+	for i, c := range field.text[:min(len(field.text), 8)] {
+		if field.fold && c|0x20-'a' <= 'z'-'a' {
+			field.caseBits |= 0x20 << (8 * i)
+		}
+		field.word, field.mask = field.word|uint64(c)<<(8*i)|field.caseBits, field.mask|0xff<<(8*i)
+	}
 	n.fields, n.lengths = append(n.fields, field), n.lengths|1<<(len(field.name)%64)
 }
 
@@ -217,13 +224,15 @@ func (n *node) field(key []byte, next *int) *node {
 	if n.lengths&(1<<(uint(len(key))%64)) == 0 {
 		return nil
 	}
+	short := len(key) <= 8 && cap(key) >= 8 // the text usually continues
 	i := *next
 	for range n.fields {
 		if i >= len(n.fields) {
 			i = 0
 		}
 		f := n.fields[i]
-		if i++; f.matches(key) {
+		i++
+		if len(key) == len(f.name) && (short && (le.Uint64(key[:8])|f.caseBits)&f.mask == f.word || !short && f.matches(key)) {
 			*next = i
 			return f
 		}

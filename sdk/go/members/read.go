@@ -1,6 +1,9 @@
 package members
 
-import "unicode/utf8"
+import (
+	"math/bits"
+	"unicode/utf8"
+)
 
 // reader validates a text and makes its frame in one pass. Like the scanner's functions, its methods take the position of a
 // value and return the position after it, or invalid.
@@ -84,6 +87,9 @@ func firstItem(b []byte, i int, closer byte) (int, bool) {
 
 // nextItem is firstItem for the item after the one that ends at i.
 func nextItem(b []byte, i int, closer byte) (int, bool) {
+	if at(b, i) == ',' && at(b, i+1) > ' ' {
+		return i + 1, true
+	}
 	switch i = space(b, i); at(b, i) {
 	case ',':
 		return space(b, i+1), true
@@ -96,6 +102,12 @@ func nextItem(b []byte, i int, closer byte) (int, bool) {
 // key returns the name of the member at i, which is valid until the next call, and the position of its value.
 func (r *reader) key(i int) (name []byte, _ int) {
 	b := r.text
+	if i+12 <= len(b) && b[i] == '"' { // most keys are short, and have no white space around their colon
+		w := b[i : i+12 : i+12]
+		if n := bits.TrailingZeros64(specialBits(le.Uint64(w[1:]))) >> 3; w[1+n] == '"' && w[2+n] == ':' && w[3+n] > ' ' {
+			return b[i+1 : i+1+n], i + 3 + n
+		}
+	}
 	if at(b, i) != '"' {
 		return nil, invalid
 	}

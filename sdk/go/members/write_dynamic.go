@@ -103,6 +103,7 @@ func (w *writer) originAt(made int) int32 {
 func (w *writer) changeValue(n *node, p int32, made int) {
 	given := int(w.places[p].at)
 	switch tag := w.made[made]; {
+	case w.repeats(given, made):
 	case tag == tagObject && w.frame[given] == tagObject && (w.originAt(made) < 0 || w.originAt(made) == p):
 		w.changeMembers(n, p, made)
 	case tag == tagArray && w.frame[given] == tagArray:
@@ -118,12 +119,48 @@ func (w *writer) changeValue(n *node, p int32, made int) {
 	}
 }
 
+// repeats reports whether a value of the module's frame is evidently a given one. That is common, and much faster to find out than
+// the differences.
+func (w *writer) repeats(given, made int) bool {
+	_, end := w.compare(given, made)
+	return end != invalid
+}
+
+// compare returns the offsets after two values with the same tags, data, origins and order of members, and otherwise invalid.
+func (w *writer) compare(given, made int) (_, _ int) {
+	a, b := w.frame, w.made
+	tag := a[given]
+	if b[made] != tag {
+		return invalid, invalid
+	}
+	if tag < tagArray {
+		if x, y := scalarEnd(a, given), scalarEnd(b, made); string(a[given:x]) == string(b[made:y]) {
+			return x, y
+		}
+		return invalid, invalid
+	}
+	count, x := itemsOf(a, given)
+	y := made + x - given
+	if string(a[given:x]) != string(b[made:y]) {
+		return invalid, invalid
+	}
+	for ; count > 0 && x != invalid; count-- {
+		if tag == tagObject {
+			if !bytes.Equal(w.nameAt(a, x), w.nameAt(b, y)) {
+				return invalid, invalid
+			}
+			x, y = valueOf(a, x), valueOf(b, y)
+		}
+		x, y = w.compare(x, y)
+	}
+	return x, y
+}
+
 func (w *writer) sameScalar(p int32, made int) bool {
 	given := int(w.places[p].at)
 	old, now := w.frame[given:scalarEnd(w.frame, given)], w.made[made:scalarEnd(w.made, made)]
 	switch {
-	case old[0] == now[0]:
-		return bytes.Equal(old, now)
+	case old[0] == now[0]: // see repeats
 	case now[0] == tagText:
 		return bytes.Equal(now[5:], w.text[w.places[p].from:w.places[p].to])
 	case now[0] == tagInt && old[0] == tagFloat:
