@@ -57,3 +57,22 @@ func (a *arena) copy(b []byte) uint32 {
 	copy(dst, b)
 	return address
 }
+
+// free returns the unused space of the current chunk, as an empty slice to append to.
+func (a *arena) free() []byte {
+	if a.at == len(a.chunks) {
+		return nil
+	}
+	buf := a.chunks[a.at].buf
+	return buf[len(buf):]
+}
+
+// adopt is copy for the result of appending to free, which it does not copy if that had room.
+func (a *arena) adopt(b []byte) uint32 {
+	if len(b) > cap(a.free()) {
+		return a.copy(b)
+	}
+	c := &a.chunks[a.at]
+	c.buf = c.buf[:len(c.buf)+len(b)]
+	return c.base + uint32(len(c.buf)-len(b))
+}

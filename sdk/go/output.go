@@ -42,10 +42,7 @@ func (o *Output) Keep() {
 		return
 	}
 	o.kept = true
-	if o.record.binding != nil {
-		o.record.applyFields()
-	}
-	if o.record.changed == 0 {
+	if o.record.changed == 0 && o.record.binding == nil {
 		o.add(actionKeep)
 		return
 	}
@@ -106,10 +103,7 @@ func (o *Output) route() *action {
 	if o.rejected {
 		return nil
 	}
-	if o.record.binding != nil {
-		o.record.applyFields()
-	}
-	if o.record.changed == 0 {
+	if o.record.changed == 0 && o.record.binding == nil {
 		return o.add(actionRoute)
 	}
 	return o.changed()
@@ -158,9 +152,8 @@ func (o *Output) changed() *action {
 	if r.changed&FieldValue != 0 {
 		a.flags &^= flagInheritValue
 		a.valuePtr, a.valueLen = o.bytes(r.value)
-		if r.framed {
-			a.flags |= flagFrame
-		}
+	} else if r.binding != nil {
+		r.binding.encode(a, &o.arena)
 	}
 	if r.changed&FieldHeaders != 0 {
 		a.flags &^= flagInheritHeaders

@@ -17,7 +17,6 @@ type Record struct {
 	timestamp int64
 
 	binding *binding // nil unless a typed handler has the record
-	framed  bool     // value is a frame
 }
 
 func (r *Record) point(index int, d *descriptor) {
@@ -105,9 +104,7 @@ func (r *Record) SetKey(key []byte) { r.key, r.changed = key, r.changed|FieldKey
 
 // SetValue gives the record another value; nil makes it null. The slice must stay unchanged
 // until the record is kept or routed, and may be reused after that.
-func (r *Record) SetValue(value []byte) {
-	r.value, r.changed, r.framed = value, r.changed|FieldValue, false
-}
+func (r *Record) SetValue(value []byte) { r.value, r.changed = value, r.changed|FieldValue }
 
 // SetTimestamp gives the record another time, in milliseconds since 1970.
 func (r *Record) SetTimestamp(ms int64) { r.timestamp, r.changed = ms, r.changed|FieldTimestamp }

@@ -55,24 +55,12 @@ func (o *Output) Record() *Record { return o.record }
 
 // EmitFields is Emit with the value of the record, as the handler of a typed transform has changed it so far.
 func (o *Output) EmitFields(e Emission) {
-	r := o.record
-	if r.binding == nil {
+	if o.record.binding == nil {
 		panic("wasmill: EmitFields needs a transform from Each or Typed")
 	}
-	if !o.rejected {
-		e.Value, _ = r.binding.encode()
-		o.emit(e, flagFrame, 0)
-	}
-}
-
-// applyFields makes the changed fields the record's value, unless the handler has set another.
-func (r *Record) applyFields() {
-	if r.changed&FieldValue != 0 && !r.framed {
-		return
-	}
-	r.changed &^= FieldValue
-	if r.value, r.framed = r.binding.encode(); r.framed {
-		r.changed |= FieldValue
+	if e.Value = nil; !o.rejected {
+		o.emit(e, 0, 0)
+		o.record.binding.encode(&o.list[len(o.list)-1], &o.arena)
 	}
 }
 
@@ -81,40 +69,39 @@ type binding struct {
 	root  *layout
 	value unsafe.Pointer
 
-	given   []byte // in the batch; nil for a timer
-	free    []byte // for copies of frames, into which the decoded strings and slices point
+	given   []byte // nil for a timer; if the layout borrows, a copy into which the decoded strings and slices point
+	free    []byte // for such copies
 	made    []byte // given, with the changes
-	changed bool
+	changed bool   // a slot has been written; see patchUnlessZero
 }
 
 // chunkBytes is small because a retained string keeps its whole chunk alive.
 const chunkBytes = 4 << 10
 
 func (b *binding) begin(r *Record) {
-	b.given, r.binding, r.framed = r.batch.bytes(r.d.valueOff, r.d.valueLen), b, false
-	frame := b.given
-	if frame == nil {
+	frame := r.batch.bytes(r.d.valueOff, r.d.valueLen)
+	if b.given, r.binding = frame, b; frame == nil {
 		return
 	}
 	if b.root.borrows {
 		size := (len(frame) + slotSize - 1) &^ (slotSize - 1)
 		if size > len(b.free) {
-			words := make([]uint64, max(size, chunkBytes)/slotSize+1) // the last keeps b.free inside
-			b.free = unsafe.Slice((*byte)(unsafe.Pointer(&words[0])), len(words)*slotSize)[:max(size, chunkBytes)]
+			words := make([]uint64, max(size, chunkBytes)/slotSize)
+			b.free = unsafe.Slice((*byte)(unsafe.Pointer(&words[0])), len(words)*slotSize)
 		}
-		frame, b.free = b.free, b.free[size:]
-		copy(frame, b.given)
+		b.given, b.free = b.free[:len(frame)], b.free[size:]
+		copy(b.given, frame)
 	}
-	start := unsafe.Pointer(&frame[0])
+	start := unsafe.Pointer(unsafe.SliceData(b.given))
 	b.root.decode(b.value, start, start)
 }
 
-// encode returns the frame of the struct, which is valid until the next call, and whether it differs from the given one.
-func (b *binding) encode() (frame []byte, changed bool) {
-	b.made, b.changed = append(b.made[:0], b.given...), false
+// encode makes the struct the value of an action. It does not look for changes, which the broker finds faster.
+func (b *binding) encode(a *action, in *arena) {
+	b.made = append(in.free(), b.given...)
 	if b.given == nil {
 		b.extend(b.root.size)
 	}
 	b.patch(b.root, b.value, 0)
-	return b.made, b.changed
+	a.flags, a.valuePtr, a.valueLen = a.flags&^flagInheritValue|flagFrame, in.adopt(b.made), uint32(len(b.made))
 }

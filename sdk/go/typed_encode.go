@@ -36,26 +36,28 @@ func (b *binding) patch(l *layout, value unsafe.Pointer, slot int) {
 	for i := range l.steps {
 		s := &l.steps[i]
 		from, at := unsafe.Add(value, s.at), slot+s.slot
-		switch s.kind {
-		case stepWord:
+		switch {
+		case s.kind == stepWord:
 			b.set(at, *(*uint64)(from))
-		case stepString, stepBytes: // a slice begins like a string
-			b.patchRange(at, *(*string)(from), 1)
-		case stepFlatSlice:
-			elements := *(*[]byte)(from)
-			b.patchRange(at, unsafe.String(unsafe.SliceData(elements), len(elements)*s.inner.size), s.inner.size)
+		case s.kind <= stepFlatSlice:
+			data := *(*string)(from) // a slice begins like a string
+			start := uintptr(unsafe.Pointer(unsafe.StringData(data))) - uintptr(unsafe.Pointer(unsafe.SliceData(b.given)))
+			// What is still where it was decoded has been copied with the frame.
+			if offset, n := b.span(at); n != len(data) || n > 0 && (start != uintptr(offset) || offset >= len(b.given)) {
+				b.setRange(at, unsafe.String(unsafe.StringData(data), len(data)*s.unit), len(data))
+			}
+		case s.kind == stepAlways:
+			*b.word(at) = 1
+			b.patch(s.inner, from, at+slotSize)
 		default:
 			b.patchStep(s, from, at)
 		}
 	}
 }
 
-// patchRange sets the data of a slot that counts units of a size.
-func (b *binding) patchRange(at int, data string, unit int) {
-	if offset, n := b.span(at); n*unit == len(data) && string(b.made[offset:offset+len(data)]) == data {
-		return
-	}
-	*b.word(at), b.changed = uint64(len(b.made))|uint64(len(data)/unit)<<32, true
+// setRange gives a slot new data, with its length or count.
+func (b *binding) setRange(at int, data string, n int) {
+	*b.word(at), b.changed = uint64(len(b.made))|uint64(n)<<32, true
 	b.made = append(b.made, data...)
 }
 
@@ -89,10 +91,7 @@ func (b *binding) patchStep(s *step, from unsafe.Pointer, at int) {
 	case stepUnlessZero:
 		b.patchUnlessZero(s, from, at)
 	default:
-		if s.kind == stepPointer {
-			from = *(*unsafe.Pointer)(from)
-		}
-		if from == nil {
+		if from = *(*unsafe.Pointer)(from); from == nil {
 			b.set(at, 0)
 			return
 		}
@@ -110,7 +109,7 @@ func (b *binding) patchUnlessZero(s *step, from unsafe.Pointer, at int) {
 		}
 		return
 	}
-	earlier := b.changed
+	earlier := b.changed // of an enclosing value
 	b.changed = false
 	if b.patch(s.inner, from, at+slotSize); b.changed && s.isZero(from) {
 		b.set(at, 0)
@@ -138,7 +137,7 @@ func (b *binding) patchMarshaled(s *step, from unsafe.Pointer, at int) {
 		s.unmarshal(original, old)
 	}
 	if now != s.marshal(original) {
-		b.patchRange(at, now, 1)
+		b.setRange(at, now, len(now))
 	}
 }
 
@@ -214,8 +213,7 @@ func (b *binding) patchMap(s *step, m reflect.Value, at int) {
 		if from, found := pairs[key.String()]; found {
 			copy(b.made[pair:], b.made[from:from+stride])
 		} else {
-			b.changed = true
-			b.patchRange(pair, key.String(), 1)
+			b.setRange(pair, key.String(), key.Len())
 		}
 		value.Elem().Set(m.MapIndex(key))
 		b.patch(s.inner, value.UnsafePointer(), pair+slotSize)

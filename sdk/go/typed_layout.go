@@ -31,6 +31,7 @@ type layout struct {
 type step struct {
 	kind     stepKind
 	at, slot int     // the offsets in the Go value and in the slot
+	unit     int     // the bytes of an element that lies in the frame
 	inner    *layout // of an element, or of what is optional
 	typ      reflect.Type
 	path     string
@@ -40,8 +41,11 @@ type stepKind uint8
 
 const (
 	stepWord stepKind = iota
+	// These three point into the frame:
 	stepString
+	stepBytes
 	stepFlatSlice
+
 	stepSlice
 	stepUint8 // also a boolean
 	stepUint16
@@ -50,7 +54,6 @@ const (
 	stepInt16
 	stepInt32
 	stepFloat32
-	stepBytes
 	stepTime
 	stepJSON
 	stepText
@@ -202,7 +205,7 @@ func (l *layout) addPresent(t reflect.Type, at int, f field) string {
 	if f.depth > maxTypeDepth {
 		f.refuse("the type is recursive or nested too deep; use json.RawMessage for the inner part")
 	}
-	s, size, rest := step{at: at, typ: t, path: f.path}, slotSize, ""
+	s, size, rest := step{at: at, unit: 1, typ: t, path: f.path}, slotSize, ""
 	kind, bits, pointer := t.Kind(), strconv.Itoa(8*int(t.Size())), reflect.PointerTo(t)
 	var name string
 	switch {
@@ -250,7 +253,7 @@ func (s *step) describeElements(f field) (name, of string) {
 	if s.inner.finish(); s.typ.Kind() == reflect.Map {
 		s.kind, name = stepMap, "map"
 	} else if s.inner.flat {
-		s.kind = stepFlatSlice
+		s.kind, s.unit = stepFlatSlice, s.inner.size
 	}
 	return name, of
 }

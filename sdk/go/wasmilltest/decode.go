@@ -19,6 +19,7 @@ type decoder struct {
 	call    call
 	records []Record
 	frames  *members.Frames // nil unless the transform is typed
+	stayed  int             // 1 + the last record of which something stays in the topic
 	err     error
 }
 
@@ -105,8 +106,11 @@ func (d *decoder) action(raw []byte, index int) Action {
 		d.destination(&a, raw, flags)
 		d.emission(&a.Record, raw, flags)
 		if flags&flagFrame != 0 {
-			d.unframe(&a)
+			d.unframe(&a, flags)
 		}
+	}
+	if a.Topic == d.call.topic && a.Partition < 0 {
+		d.stayed = index + 1
 	}
 	return a
 }

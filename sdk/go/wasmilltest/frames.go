@@ -24,10 +24,17 @@ func (r *Runner) frame(records []Record) ([]Record, error) {
 	return framed, nil
 }
 
-// unframe replaces the frame in an action with the changed value.
-func (d *decoder) unframe(a *Action) {
-	value, _, err := d.frames.Write(a.Index, a.Record.Value, maxValueBytes)
+// unframe replaces the frame in an action with the changed value. An action that changes nothing keeps or routes the record.
+func (d *decoder) unframe(a *Action, flags byte) {
+	value, same, err := d.frames.Write(a.Index, a.Record.Value, maxValueBytes)
 	if a.Record.Value = slices.Clone(value); err != nil {
 		d.fail("%w", &callFailed{fmt.Sprintf("record %d: output: %v", a.Index, err)})
+	}
+	switch {
+	case !same || flags&^flagPartition != flagFrame|inheritKey|inheritHeader:
+	case a.Topic != d.call.topic || a.Partition >= 0:
+		a.Kind = Route
+	case d.stayed <= a.Index:
+		a.Kind = Keep
 	}
 }
