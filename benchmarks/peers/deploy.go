@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/launch"
 )
@@ -88,7 +87,7 @@ func (w *wasmill) deploy(ctx context.Context, j job, input topic, d *deployment)
 	}
 	stages := j.stages(d.outputs)
 	for _, s := range stages {
-		wasm, err := plugins.Module(s.Module)
+		wasm, err := moduleOf(ctx, s.Module)
 		if err != nil {
 			return err
 		}

@@ -68,7 +68,8 @@ var (
 	protobufOrders = &eventSchema{2, "PROTOBUF", orderProto, protobufOrder, func(dst []byte, id int) []byte {
 		return appendProtoInteger(append(dst, 0), 1, int64(id)) // the zero selects the first message
 	}}
-	eventSchemas = []*eventSchema{avroOrders, protobufOrders}
+	avroPurchases = &eventSchema{3, "AVRO", purchaseAvro, avroPurchase, avroOrders.appendID}
+	eventSchemas  = []*eventSchema{avroOrders, protobufOrders, avroPurchases}
 )
 
 // appendEvent is the function appendEvent in the framing of Confluent's serializers.

@@ -46,7 +46,7 @@ func (e *events) encodedBy(encode encoding) *events {
 		o, seed := newOrder(content), layout.Uint64()
 		s := shape{heartbeat: o.kind == "heartbeat", eu: o.region == "eu"}
 		s.plain = encode(o, rand.New(rand.NewPCG(seed, 0)))
-		o.email, o.card = "[redacted]", "[redacted]"
+		o.email, o.card, o.isResult = "[redacted]", "[redacted]", true
 		s.redacted = encode(o, rand.New(rand.NewPCG(seed, 0)))
 		out.shapes = append(out.shapes, s)
 	}
@@ -59,6 +59,7 @@ type order struct {
 	at                                              int64
 	cents                                           int
 	items                                           [2]item
+	isResult                                        bool // it is what a job makes of the event
 }
 
 type item struct {

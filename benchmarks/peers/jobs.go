@@ -46,7 +46,7 @@ type logic struct {
 
 const dropped = -1
 
-var jobs = []job{
+var jobs = append([]job{
 	{"pipeline", "filter, redact and route JSON, 4 partitions", 4, record.CodecNone, cleaning},
 	{"pipeline-varied", "pipeline, with varied field order, optional fields and escapes", 4, record.CodecNone, cleaningVaried()},
 	{"pipeline-avro", "pipeline, with Avro records", 4, record.CodecNone, cleaningDecoded("pipeline-avro", avroOrders)},
@@ -59,7 +59,7 @@ var jobs = []job{
 	{"keyed", "keyed records, 100 partitions", 100, record.CodecNone, relaying},
 	{"keyed-synced", "keyed records, 100 partitions, and Kafka syncs too", 100, record.CodecNone, relayingSynced()},
 	{"keyed-zstd", "keyed records, 100 partitions, compressed by the producer", 100, record.CodecZstd, relaying},
-}
+}, totalJobs()...)
 
 var relaying = logic{
 	outputs: 1,

@@ -3,6 +3,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
+import com.fasterxml.jackson.core.StreamReadFeature;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.WireFormat;
@@ -35,7 +36,7 @@ import org.apache.kafka.streams.state.Stores;
 /**
  * The Kafka Streams side of the benchmark jobs.
  *
- * <p>Usage: Jobs pipeline|pipeline-avro|pipeline-protobuf|count|regroup|lookup|lookup-memory|lookup-once BROKERS STATE_DIR INPUT OUTPUT... [SCHEMA]
+ * <p>Usage: Jobs pipeline|pipeline-avro|pipeline-protobuf|total|total-avro|count|regroup|lookup|lookup-memory|lookup-once BROKERS STATE_DIR INPUT OUTPUT... [SCHEMA]
  */
 public final class Jobs {
     public static void main(String[] args) {
@@ -65,6 +66,13 @@ public final class Jobs {
                         }, "input")
                         .addSink("rest", args[4], "clean")
                         .addSink("eu", args[5], "clean");
+            }
+            case "total", "total-avro" -> {
+                config.put("producer.linger.ms", 5);
+                topology = new Topology()
+                        .addSource("input", input)
+                        .addProcessor("total", () -> job.equals("total") ? new Total() : new TotalAvro(args[5]), "input")
+                        .addSink("output", args[4], "total");
             }
             case "count", "regroup" -> {
                 config.put("processing.guarantee", "exactly_once_v2");
@@ -134,13 +142,10 @@ public final class Jobs {
         }
     }
 
-    /** Filters, redacts and routes with Avro's fast reader. It reuses all objects, and asks no schema registry. */
-    private static final class CleanAvro extends ContextualProcessor<byte[], byte[], byte[], byte[]> {
+    /** Changes records with Avro's fast reader. It reuses all objects, and asks no schema registry. */
+    private abstract static class ChangeAvro extends ContextualProcessor<byte[], byte[], byte[], byte[]> {
         /** The zero byte and the schema id. */
         private static final int PREFIX = 5;
-        private static final Utf8 HEARTBEAT = new Utf8("heartbeat");
-        private static final Utf8 EU = new Utf8("eu");
-        private static final Utf8 MASK = new Utf8("[redacted]");
 
         private final GenericDatumReader<GenericRecord> reader;
         private final GenericDatumWriter<GenericRecord> writer;
@@ -149,24 +154,27 @@ public final class Jobs {
         private BinaryDecoder decoder;
         private BinaryEncoder encoder;
 
-        CleanAvro(String text) {
+        ChangeAvro(String text) {
             Schema schema = new Schema.Parser().parse(text);
             GenericData data = new GenericData().setFastReaderEnabled(true);
             reader = new GenericDatumReader<>(schema, schema, data);
             writer = new GenericDatumWriter<>(schema, data);
         }
 
+        /** Returns the sink of the changed event, or null to drop it. */
+        abstract String change(GenericRecord event);
+
         @Override
         public void process(Record<byte[], byte[]> record) {
             byte[] value = record.value();
+            String sink;
             try {
                 decoder = DecoderFactory.get().binaryDecoder(value, PREFIX, value.length - PREFIX, decoder);
                 event = reader.read(event, decoder);
-                if (HEARTBEAT.equals(event.get("type"))) {
+                sink = change(event);
+                if (sink == null) {
                     return;
                 }
-                ((Utf8) event.get("card")).set(MASK);
-                ((Utf8) ((GenericRecord) event.get("user")).get("email")).set(MASK);
                 out.reset();
                 out.write(value, 0, PREFIX);
                 encoder = EncoderFactory.get().binaryEncoder(out, encoder);
@@ -175,7 +183,116 @@ public final class Jobs {
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
-            context().forward(record.withValue(out.toByteArray()), EU.equals(event.get("region")) ? "eu" : "rest");
+            context().forward(record.withValue(out.toByteArray()), sink);
+        }
+    }
+
+    /** Filters, redacts and routes. */
+    private static final class CleanAvro extends ChangeAvro {
+        private static final Utf8 HEARTBEAT = new Utf8("heartbeat");
+        private static final Utf8 EU = new Utf8("eu");
+        private static final Utf8 MASK = new Utf8("[redacted]");
+
+        CleanAvro(String schema) {
+            super(schema);
+        }
+
+        @Override
+        String change(GenericRecord event) {
+            if (HEARTBEAT.equals(event.get("type"))) {
+                return null;
+            }
+            ((Utf8) event.get("card")).set(MASK);
+            ((Utf8) ((GenericRecord) event.get("user")).get("email")).set(MASK);
+            return EU.equals(event.get("region")) ? "eu" : "rest";
+        }
+    }
+
+    /** Masks the customer's address, and sets the total. */
+    private static final class TotalAvro extends ChangeAvro {
+        private static final Utf8 MASK = new Utf8("***");
+
+        TotalAvro(String schema) {
+            super(schema);
+        }
+
+        @Override
+        String change(GenericRecord event) {
+            double total = 0;
+            for (Object element : (Iterable<?>) event.get("items")) {
+                GenericRecord item = (GenericRecord) element;
+                total += (Double) item.get("price") * (Integer) item.get("quantity");
+            }
+            ((Utf8) ((GenericRecord) event.get("customer")).get("email")).set(MASK);
+            event.put("total", Math.round(total * 100) / 100.0);
+            return "output";
+        }
+    }
+
+    /** Masks the customer's address and adds the total, in one pass of Jackson's streaming parser. */
+    private static final class Total extends ContextualProcessor<byte[], byte[], byte[], byte[]> {
+        private static final JsonFactory JSON = JsonFactory.builder().enable(StreamReadFeature.USE_FAST_DOUBLE_PARSER).build();
+        private static final byte[] MASK = "\"***\"".getBytes(UTF_8);
+
+        private final ByteArrayOutputStream out = new ByteArrayOutputStream();
+        private int copied;
+
+        @Override
+        public void process(Record<byte[], byte[]> record) {
+            byte[] value = record.value();
+            double total = 0;
+            out.reset();
+            copied = 0;
+            try (JsonParser parser = JSON.createParser(value)) {
+                parser.nextToken();
+                for (String name; (name = parser.nextFieldName()) != null; parser.skipChildren()) {
+                    parser.nextToken();
+                    if (name.equals("customer")) {
+                        customer(parser, value);
+                    } else if (name.equals("items")) {
+                        while (parser.nextToken() == JsonToken.START_OBJECT) {
+                            total += amount(parser);
+                        }
+                    }
+                }
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+            out.write(value, copied, value.length - 1 - copied);
+            long cents = Math.round(total * 100);
+            out.writeBytes((",\"total\":" + cents / 100 + fraction(cents % 100) + "}").getBytes(UTF_8));
+            context().forward(record.withValue(out.toByteArray()));
+        }
+
+        /** The shortest form, as the other side writes it. */
+        private static String fraction(long cents) {
+            return cents == 0 ? "" : cents % 10 == 0 ? "." + cents / 10 : (cents < 10 ? ".0" : ".") + cents;
+        }
+
+        private void customer(JsonParser parser, byte[] value) throws IOException {
+            for (String name; (name = parser.nextFieldName()) != null; parser.skipChildren()) {
+                parser.nextToken();
+                if (name.equals("email")) {
+                    out.write(value, copied, (int) parser.currentTokenLocation().getByteOffset() - copied);
+                    out.writeBytes(MASK);
+                    parser.finishToken();
+                    copied = (int) parser.currentLocation().getByteOffset();
+                }
+            }
+        }
+
+        private static double amount(JsonParser parser) throws IOException {
+            double price = 0;
+            double quantity = 0;
+            for (String name; (name = parser.nextFieldName()) != null; parser.skipChildren()) {
+                parser.nextToken();
+                if (name.equals("price")) {
+                    price = parser.getDoubleValue();
+                } else if (name.equals("quantity")) {
+                    quantity = parser.getDoubleValue();
+                }
+            }
+            return price * quantity;
         }
     }
 
