@@ -34,5 +34,5 @@ func TestGoProjectBuildsOffline(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conformance.Project(t, wasm)
+	conformance.TypedProject(t, wasm)
 }

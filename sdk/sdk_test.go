@@ -91,8 +91,8 @@ func TestTheGuidesExampleWorks(t *testing.T) {
 	dir := newProject(t, "go")
 	const sdkImport = "wasmill \"github.com/wasmill/wasmill/sdk/go\"\n"
 	for name, text := range map[string]string{
-		"main.go":      "package main\nimport (\n\"bytes\"\n" + sdkImport + ")\n" + string(blocks[0][1]),
-		"main_test.go": "package main\nimport (\n\"testing\"\n\"github.com/wasmill/wasmill/sdk/go/wasmilltest\"\n)\n" + string(blocks[1][1]),
+		"main.go":      "package main\nimport (\n\"strings\"\n" + sdkImport + ")\n" + string(blocks[0][1]),
+		"main_test.go": "package main\nimport (\n\"testing\"\n" + sdkImport + "\"github.com/wasmill/wasmill/sdk/go/wasmilltest\"\n)\n" + string(blocks[1][1]),
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
