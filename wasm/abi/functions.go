@@ -63,6 +63,9 @@ type Function struct {
 	Required bool // of an export
 }
 
+// ExportRestorable marks a module whose start changes only its memory, so that a copy of that can replace the start.
+const ExportRestorable = "wasmill_restorable_v1"
+
 // Exports are the functions that a module exports to the broker.
 var Exports = []Function{
 	{ExportAlloc, signature([]ValueType{I32}, I32), true},
@@ -74,6 +77,7 @@ var Exports = []Function{
 	{ExportPlainOutputs, signature(nil), false},
 	{ExportDecodedKeys, signature(nil), false},
 	{ExportStack, signature(nil, I64), false},
+	{ExportRestorable, signature(nil), false},
 	{ExportInitialize, signature(nil), false},
 }
 

@@ -79,6 +79,7 @@ func (e *Engine) pools() []*Pool {
 
 // closeIdle ends the instances that no call uses.
 func (p *Pool) closeIdle() {
+	p.dropImage()
 	p.mu.Lock()
 	idle := p.idle
 	p.idle, p.spare = nil, 0
@@ -105,6 +106,7 @@ func (p *Pool) rest() {
 		in.close()
 	}
 	if unused {
+		p.dropImage()
 		p.finish()
 	}
 }

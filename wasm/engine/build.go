@@ -63,10 +63,10 @@ func (c *code) compileInTurn(ctx context.Context, parsed *validate.Module, wasm 
 			metered, err = meter.Rewrite(parsed, module.WithoutCustom(wasm))
 			return err
 		})
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
-		case e.opts.CacheDir == "":
+		}
+		if metered, c.lastSegment = module.CutPassive(metered); e.opts.CacheDir == "" {
 			return c.load(metered, "")
 		}
 		return c.compileCached(ctx, metered, path.Join(e.cacheOf(c.hash), compile.Key(metered)))
@@ -77,7 +77,7 @@ func (c *code) compileInTurn(ctx context.Context, parsed *validate.Module, wasm 
 // engine has it.
 func (c *code) compileCached(ctx context.Context, wasm []byte, dir string) error {
 	e := c.engine
-	if cacheIntact(dir) {
+	if cacheIntact(dir) || c.lastSegment != nil && c.copyCode(dir) {
 		if err := c.load(wasm, dir); err == nil || errors.Is(err, ErrFull) {
 			return err
 		}

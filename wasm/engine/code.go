@@ -34,6 +34,8 @@ type code struct {
 	nameBytes int                        // of names, which count as machine code
 	sampler   func() (api.Module, error) // see linkSampler
 
+	lastSegment []byte // see setLastSegment; nil unless it is passive
+
 	runtime  wazero.Runtime
 	compiled wazero.CompiledModule
 	size     int64                   // bytes of machine code, which Engine.takeCode has reserved

@@ -112,6 +112,9 @@ func (c *code) newInstance(ctx context.Context, s *sandbox) (in *instance, err e
 		mem.Free() // wazero does so only on some of its error paths
 		return nil, in.guestError("start", err)
 	}
+	if c.lastSegment != nil {
+		setLastSegment(in.mod, c.lastSegment)
+	}
 	s.observer.Instances(s.label, 1)
 	in.call.tank = tank{
 		engine: s.engine, pace: &s.pace, stack: &stack{memory: mem, least: c.hostBytes},

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -64,6 +65,8 @@ type Pool struct {
 	drained  chan struct{} // closed when the pool is closed and no instance is left
 	refs     int           // guarded by code.mu
 	finished bool          // likewise: it has no references and will get none
+
+	image atomic.Pointer[image] // may be nil; set under mu
 
 	// shutdown refuses new calls and frees what is idle; drained is closed when the last call has ended.
 	// Idempotent.
@@ -203,20 +206,6 @@ func (c *code) start(ctx context.Context, s *sandbox) (*instance, error) {
 		return nil, err
 	}
 	return in, nil
-}
-
-// start makes a further instance. A module sees the clock and random bytes while it starts, so it may not do what it did for the
-// first one.
-func (p *Pool) start(ctx context.Context) (*instance, error) {
-	in, err := p.code.start(ctx, p.sandbox)
-	if errors.As(err, new(*GuestError)) {
-		p.sandbox.noteFailure(err)
-		return nil, fmt.Errorf("%w: %s", ErrStart, err.Error()) // not wrapped: records would get on_error unseen
-	}
-	if err == nil {
-		in.mask = p.mask // inputs are measured with it
-	}
-	return in, err
 }
 
 // Label is the name that the pool was made with.
@@ -402,6 +391,7 @@ func (p *Pool) stop() {
 	p.idle, p.spare = nil, 0
 	none := p.inUse == 0
 	p.mu.Unlock()
+	p.dropImage()
 	for _, in := range idle {
 		in.close()
 	}

@@ -113,6 +113,8 @@ type call struct {
 	changed  int // bytes of state that the call has changed
 	lookup   lastLookup
 	declared *string // receives the declaration of fields; nil outside wasmill_fields_v1
+
+	drewAtStart bool // random bytes, outside a batch
 }
 
 const maxStderr = 256 // bytes of standard error in call.stderr
@@ -199,6 +201,7 @@ func (c *call) fill(b []byte) {
 	c.needRecord()
 	if c.in == nil {
 		_, _ = cryptorand.Read(b) // never fails
+		c.drewAtStart = true
 		return
 	}
 	if !c.seeded {
