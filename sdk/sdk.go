@@ -24,7 +24,7 @@ import (
 //go:embed c/*.h
 //go:embed rust/src rust/derive/Cargo.toml rust/derive/src
 //go:embed assemblyscript/*.ts assemblyscript/testing.js
-//go:embed js/wasmill.d.ts
+//go:embed js/wasmill.d.ts python/wasmill.pyi
 //go:embed all:templates
 var Files embed.FS
 
@@ -81,6 +81,10 @@ var languages = map[string]language{
 		"index.ts", "runs the cases in the broker's JavaScript engine", "no toolchain, except npm to add packages or check types", "typed",
 	},
 	"js": {nil, "NAME.js", "runs the cases in the broker's JavaScript engine", "no toolchain: the broker runs the script", "typed"},
+	"python": {
+		map[string]string{"python/wasmill.pyi": "wasmill.pyi"},
+		"transform.py", "runs the cases in the broker's Python interpreter", "no toolchain, except pip for the packages in requirements.txt", "typed",
+	},
 }
 
 // Languages lists the languages that NewProject knows.

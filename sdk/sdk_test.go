@@ -33,6 +33,7 @@ func TestEveryProjectIsComplete(t *testing.T) {
 			"wasmill-sdk/src/fields/mod.rs", "wasmill-sdk/derive/Cargo.toml", "wasmill-sdk/derive/src/lib.rs"},
 		"ts": {"package.json", "assembly/index.ts", "assembly/tsconfig.json", "assembly/wasmill.ts", "assembly/json.ts", "tests/testing.js", "tests/transform.test.js"},
 
+		"python":     {"transform.py", "wasmill.pyi", "requirements.txt", ".gitignore"},
 		"typescript": {"index.ts", "wasmill.d.ts", "package.json", "tsconfig.json", ".gitignore"},
 	}
 	if len(files) != len(sdk.Languages()) {

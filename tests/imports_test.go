@@ -61,7 +61,7 @@ var layers = map[string][]string{
 	"core/stream/linkquery":     {"core/metadata/flow"},
 	"core/stream/resume":        {"core/metadata", "core/record", "wasm/abi"},
 	"core/stream/shuffle":       {"core/schema", "core/metadata", "core/record"},
-	"core/stream/lookup":        with(leaves, "core/api", "core/metadata", "wasm/pipeline", "wasm/javascript"),
+	"core/stream/lookup":        with(leaves, "core/api", "core/metadata", "wasm/pipeline", "wasm/interpreter"),
 	"core/guard/awsauth":        {},
 	"core/guard/outbound":       {"core/api", "core/errcode"},
 	"core/connect/sink":         with(leaves, "core/guard/admission", "core/api", "core/storage/partition", "core/record/recordjson", "wasm/pipeline"),
@@ -100,8 +100,12 @@ var layers = map[string][]string{
 	"wasm/pipeline":   with(leaves, "wasm/abi", "wasm/module", "wasm/engine", "wasm/state", "sdk/go/members"),
 	"wasm/state":      nil,
 	"wasm/timezone":   nil,
-	"wasm/javascript": {"wasm/module"},
+	"wasm/javascript": {"wasm/interpreter"},
 	"wasm/wasmtest":   with(leaves, "wasm/abi"),
+
+	"wasm/interpreter": {"wasm/abi", "wasm/module"},
+	"wasm/python":      {"wasm/abi", "wasm/interpreter"},
+	"wasm/script":      {"wasm/javascript", "wasm/python"},
 
 	"core/metadata/immutable":      nil,
 	"core/metadata":                {"core/errcode", "core/metadata/flow", "core/metadata/immutable", "wasm/abi"}, // the rules for stages and names
@@ -121,7 +125,7 @@ var layers = map[string][]string{
 	"core/consume/groups":       with(leaves, "core/consume/groupstate", "core/storage/statelog"),
 	"core/cluster/reassign":     {"core/errcode", "core/metadata", "core/cluster/placement", "core/storage/replica"},
 	"core/broker":               with(belowBroker, "plugins", "core/api/health", "core/connect/link", "core/storage/objectstore", "core/storage/anchor"),
-	"core/server/httpapi":       with(leaves, "core/guard/admission", "core/api", "core/record/recordjson", "core/broker", "core/consume/queues", "core/consume/queuestate", "plugins", "wasm/javascript"),
+	"core/server/httpapi":       with(leaves, "core/guard/admission", "core/api", "core/record/recordjson", "core/broker", "core/consume/queues", "core/consume/queuestate", "plugins", "wasm/script"),
 	"core/server/telemetry":     with(leaves, "core/guard/admission", "core/api", "raftstore", "wasm", "core/storage/datadir", "core/metadata/immutable", "core/metadata", "core/cluster/controller", "core/storage/partition", "core/stream/transform", "core/stream/derive", "core/broker", "core/server/httpapi"),
 
 	"core/connect/link": with(leaves,
@@ -231,6 +235,7 @@ var inTests = map[string][]string{
 	"sdk":                   {"sdk", "wasm", "core/record"},
 	"plugins":               {"sdk", "wasm", "core/record"},
 	"wasm/javascript":       {"wasm/validate"},
+	"wasm/python":           {"wasm/validate"},
 	"raftstore/group":       {"raftstore"},
 	"sdk/client/go":         {"core/server/httpapi", "core/broker"}, // the examples' server
 	"core/stream/transform": {"core/guard/admission", "plugins"},    // the memory that the broker gives it; the real plugins

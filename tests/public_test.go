@@ -19,6 +19,7 @@ var serverPackages = strings.Fields(`
 	raftstore/snapshot raftstore/stable raftstore/transport raftstore/vfs raftstore/vfs/vfstest
 
 	wasm/abi wasm/compile wasm/engine wasm/javascript wasm/meter wasm/module wasm/module/signature wasm/pipeline
+	wasm/interpreter wasm/python wasm/python/bundle wasm/script
 	wasm/redpanda wasm/state wasm/timezone wasm/store wasm/validate wasm/wasmtest
 
 	plugins sdk sdk/conformance sdk/go/members benchmarks/load benchmarks/measure benchmarks/rawlimit

@@ -26,6 +26,7 @@ import (
 	"github.com/wasmill/wasmill/wasm/engine"
 	"github.com/wasmill/wasmill/wasm/javascript"
 	"github.com/wasmill/wasmill/wasm/pipeline"
+	"github.com/wasmill/wasmill/wasm/python"
 )
 
 const (
@@ -48,6 +49,11 @@ var languages = []struct {
 	}},
 	{"javascript", func(t testing.TB) []byte {
 		wasm, err := javascript.Module("total.js", read(t, script))
+		check(t, err)
+		return wasm
+	}},
+	{"python", func(t testing.TB) []byte {
+		wasm, err := python.Module("total.py", read(t, "../../sdk/python/examples/total.py"), nil)
 		check(t, err)
 		return wasm
 	}},

@@ -70,9 +70,11 @@ type DryRun struct {
 	Records []Record `json:"records"`
 	// Return the keys and values of outputs as exact strings, as in a fetch.
 	Text bool `json:"text,omitempty" schema:"nullable"`
-	// JavaScript source that runs instead of a stored version. Nothing is stored. The caller must be allowed to upload
+	// A script that runs instead of a stored version. Nothing is stored. The caller must be allowed to upload
 	// the module.
 	Script string `json:"script,omitempty" schema:"nullable"`
+	// The language of script. Default: javascript.
+	Language string `json:"language,omitempty" schema:"nullable empty enum=javascript|python"`
 	// A built-in plugin that runs instead of a stored version, like script.
 	Plugin string `json:"plugin,omitempty" schema:"nullable"`
 	// The stage's place in a chain of dry runs; only by default. The input of the first stage is compared with the

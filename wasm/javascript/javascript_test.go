@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/sdk/conformance"
+	"github.com/wasmill/wasmill/wasm/interpreter"
 	"github.com/wasmill/wasmill/wasm/validate"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
@@ -38,7 +39,7 @@ func TestRefusedScripts(t *testing.T) {
 		"too large": {make([]byte, MaxBytes+1), "the limit is"},
 		"binary":    {[]byte("a\xff"), "not UTF-8"},
 	} {
-		if _, err := Module("my.js", c.script); !errors.Is(err, ErrScript) || !strings.Contains(err.Error(), c.want) {
+		if _, err := Module("my.js", c.script); !errors.Is(err, interpreter.ErrScript) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -60,12 +61,12 @@ func TestCoreIsBuiltFromItsSources(t *testing.T) {
 func TestScript(t *testing.T) {
 	for _, script := range []string{"x", "wasmill.state.get('k')"} {
 		wasm, err := Module("my.js", []byte(script))
-		if got, ok := Script(wasm); err != nil || !ok || string(got) != script {
+		if got, ok := interpreter.Script(wasm); err != nil || !ok || string(got) != script {
 			t.Errorf("got %q, %t, %v, want %q", got, ok, err, script)
 		}
 	}
 	for _, other := range [][]byte{nil, wasmtest.Lookup("table")} {
-		if got, ok := Script(other); ok {
+		if got, ok := interpreter.Script(other); ok {
 			t.Errorf("another module has the script %q", got)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"github.com/wasmill/wasmill/wasm/interpreter"
 )
 
 func encodeSourceMap(mappings string, sources ...string) []byte {
@@ -37,7 +39,7 @@ func TestSourceMapHasItsOwnLimit(t *testing.T) {
 	code := strings.Repeat("x", MaxBytes-1) + "\n//# sourceMappingURL=data:application/json;base64,"
 	script := code + string(encodeSourceMap("AAAA", "a.ts")) + "\n"
 	wasm, err := Module("my.js", []byte(script))
-	if got, _ := Script(wasm); err != nil || string(got) != script {
+	if got, _ := interpreter.Script(wasm); err != nil || string(got) != script {
 		t.Errorf("the module has %d of %d bytes: %v", len(got), len(script), err)
 	}
 	_, err = Module("my.js", []byte(code+strings.Repeat("A", maxSourceMapBytes)))

@@ -91,7 +91,7 @@ test("the YAML of a stored script and its edited copy runs both", async ({ page,
   await broker.api("PUT", "/v1/topics/orders/pipeline", { stages: [{ module: "mark" }] });
   await page.goto(broker.ui("/workbench?topic=orders"));
   await button(page, "Duplicate stage").click();
-  await stage(page, 1).getByRole("button", { name: "Edit JavaScript source" }).click();
+  await stage(page, 1).getByRole("button", { name: "Edit source" }).click();
   await writeScript(page, "export const transform = (r, out) => out.keepValue(`${r.value}-copy`);");
   await expect(record(page, "0:0")).toContainText("x-original-copy");
   await button(page, "Copy as YAML").click();

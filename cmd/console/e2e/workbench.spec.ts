@@ -48,6 +48,24 @@ test("an empty broker leads from sample data to an active transform", async ({ p
   await expect(record(page, "0:60")).toContainText("kept");
 });
 
+test("a Python script is previewed, deployed and opened again", async ({ page, broker }) => {
+  await seed(broker, ['{"id":1}']);
+  await page.goto(broker.ui("/workbench?topic=orders"));
+  await button(page, "Python").click();
+  await expect(record(page, "0:0").locator("ins").last()).toHaveText(/"processed": true/);
+  await replaceText(page, "Python source", "# line 1\nlet 1");
+  await expect(stage(page, 0).getByRole("alert")).toContainText(/^SyntaxError.*orders-script.py:2/);
+  await expect(page.locator(".cm-lintRange-error").first()).toBeVisible();
+  const script = "def transform(record, out): out.keep_value([record.json()])";
+  await replaceText(page, "Python source", script);
+  await expect(stage(page, 0).getByRole("alert")).toBeHidden();
+  await button(page, "Activate").click();
+  expect(await confirm(page)).toContain("cat > orders-script.py");
+  await button(page, "Discard draft").click();
+  await button(page, "Edit source").click();
+  await expect(page.getByRole("textbox", { name: "Python source" })).toHaveText(script);
+});
+
 test("a chain is previewed as it is edited, and drafts store nothing", async ({ page, broker }) => {
   const markup = "<img src=x onerror=alert(1)>";
   await seed(broker, [
@@ -171,7 +189,7 @@ test("each action has the same effect as the command that it shows", async ({ pa
     await screenshot(page, "workbench-activate");
   });
   await button(page, "Discard draft").click();
-  await button(page, "Edit JavaScript source").click();
+  await button(page, "Edit source").click();
   await expect(page.locator(".cm-line")).toHaveText([...script.split("\n"), ""]);
   await act("Roll back");
   await expect(deployed(page)).not.toContainText("orders-script");

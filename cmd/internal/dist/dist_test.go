@@ -94,6 +94,7 @@ func checkNotices(t *testing.T, dir string) {
 		"console":              {"## react-dom", "Meta Platforms", "## @codemirror/view", "## uplot"},
 		"plugins":              {"Rust standard library, rustc", "\ndlmalloc-", "The Rust Project Developers"},
 		"wasm-javascript-core": {"Fabrice Bellard", "wasi-libc", "Denis Pushkarev", "LLVM Exceptions", "Unicode"},
+		"wasm-python-core":     {"Python Software Foundation", "Stefan Krah", "Thai Open Source", "Mark Adler", "wasi-libc"},
 	}
 	for _, module := range info.Deps {
 		want["go"] = append(want["go"], "\n"+module.Path+" "+module.Version+"\n")

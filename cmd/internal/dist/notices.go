@@ -131,7 +131,7 @@ func addEmbeddedNotices(files map[string][]byte, pkg goPackage) (err error) {
 		}
 	}
 	for _, name := range pkg.EmbedFiles {
-		if filepath.Ext(name) != ".wasm" {
+		if filepath.Ext(strings.TrimSuffix(name, ".gz")) != ".wasm" {
 			continue
 		}
 		dir, text, err := lockedNotices(pkg.Module.Dir, filepath.Join(pkg.Dir, name))

@@ -22,16 +22,15 @@ type DryRun struct {
 	BenchMS         int
 	Text            bool
 	Script, Plugin  *string // a draft of the module; nil for none
+	Language        string  // of Script
 }
 
 // ReadDryRun reads {"topic","partition","place","config","on_error","dead_letter_topic","limits","output","decode",
-// "encode","schema_id","tables","inputs","record_topics","bench_ms","position","text","script","plugin","records"}. Otherwise it is
-// like Read.
+// "encode","schema_id","tables","inputs","record_topics","bench_ms","position","text","script","language","plugin","records"}.
+// Otherwise it is like Read.
 func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 	r.begin(body)
-	s := &r.scan
-	d := DryRun{}
-	seen := map[string]bool{}
+	s, d, seen := &r.scan, DryRun{}, map[string]bool{}
 	err := s.object("an object", func(name []byte, at int) (err error) {
 		if seen[string(name)] {
 			return s.repeated(name, at)
@@ -57,6 +56,8 @@ func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 			d.Position, err = s.stringOrNull()
 		case "script":
 			d.Script, err = optionalString(s)
+		case "language":
+			d.Language, err = s.stringOrNull()
 		case "plugin":
 			d.Plugin, err = optionalString(s)
 		case "decode":
@@ -80,7 +81,7 @@ func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 		case "records":
 			err = r.list()
 		default:
-			err = s.errorAt(at, "unknown member %q; the body has topic, partition, place, config, on_error, dead_letter_topic, limits, output, decode, encode, schema_id, tables, inputs, record_topics, bench_ms, position, text, script, plugin and records", clip(name))
+			err = s.errorAt(at, "unknown member %q; the body has topic, partition, place, config, on_error, dead_letter_topic, limits, output, decode, encode, schema_id, tables, inputs, record_topics, bench_ms, position, text, script, language, plugin and records", clip(name))
 		}
 		return err
 	})

@@ -51,6 +51,10 @@ func TestDraftsRunWithoutBeingStored(t *testing.T) {
 	ts.wantCode(errcode.InvalidModule, run("", `"plugin":"nope"`))
 	ts.wantCode(errcode.InvalidPipeline, run("", `"plugin":"redact","config":{"nope":1}`))
 	ts.wantCode(errcode.InvalidRequest, run("", `"plugin":"redact","script":"1"`))
+	ts.wantCode(errcode.InvalidRequest, run("", `"language":"perl","script":"1"`))
+	if got := ts.wantCode(errcode.InvalidModule, run("", `"language":"python","script":""`)); !strings.Contains(got["detail"].(string), "mine.py") {
+		t.Errorf("the script was not taken for Python: %v", got)
+	}
 	ts.wantCode(errcode.InvalidRequest, run("?version=1", `"plugin":"redact"`))
 	ts.wantCode(errcode.UnknownModule, run("", `"plugin":null,"script":null`))
 	if got := string(ts.want(200, ts.get("/v1/modules")).body); !strings.Contains(got, `"modules":[]`) {

@@ -10,7 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/metadata/flow"
 	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/core/stream/flows"
-	"github.com/wasmill/wasmill/wasm/javascript"
+	"github.com/wasmill/wasmill/wasm/interpreter"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
@@ -69,7 +69,7 @@ func (n *namedRoutes) of(ctx context.Context, image *metadata.Image) []flow.Edge
 
 // containsName reports whether a module may have a name as a string constant.
 func containsName(wasm []byte, name string) bool {
-	script, ok := javascript.Script(wasm)
+	script, ok := interpreter.Segment(wasm)
 	if !ok {
 		return len(name) >= minCompiledName && bytes.Contains(wasm, []byte(name))
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/metadata/flow"
 	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/core/stream/shuffle"
-	"github.com/wasmill/wasmill/wasm/javascript"
+	"github.com/wasmill/wasmill/wasm/interpreter"
 )
 
 // The watermark of new timestamps is the greatest one so far, which holds only for records in the order of one original
@@ -67,6 +67,9 @@ func (p Placement) retimesMixed(ctx context.Context, d *metadata.Derivation, all
 // emitsTimestamp matches a call of emit whose argument has the property timestamp, outside of up to three levels of nested braces.
 var emitsTimestamp = regexp.MustCompile(`\bemit\s*\(\s*\{(([^{}]|\{([^{}]|\{([^{}]|\{[^{}]*\})*\})*\})*[,\n])?\s*["']?timestamp["']?\s*[:,}]`)
 
+// passesTimestamp is the same for the keyword argument of Python, outside of up to three levels of nested parentheses.
+var passesTimestamp = regexp.MustCompile(`\bemit\s*\((([^()]|\(([^()]|\(([^()]|\([^()]*\))*\))*\))*[,\n])?\s*timestamp\s*=[^=]`)
+
 // scriptRetimes reports whether a module is a script whose text sets timestamps.
 func (p Placement) scriptRetimes(ctx context.Context, hash string) bool {
 	if found, known := p.Loader.retiming.Load(hash); known {
@@ -76,8 +79,8 @@ func (p Placement) scriptRetimes(ctx context.Context, hash string) bool {
 	if err != nil {
 		return false
 	}
-	script, _ := javascript.Script(wasm)
-	found := emitsTimestamp.Match(script)
+	script, _ := interpreter.Script(wasm)
+	found := emitsTimestamp.Match(script) || passesTimestamp.Match(script)
 	p.Loader.retiming.Store(hash, found)
 	return found
 }

@@ -984,8 +984,10 @@ export interface DryRunRequest {
   records: Record[];
   /** Return the keys and values of outputs as exact strings, as in a fetch. */
   text?: boolean | null;
-  /** JavaScript source that runs instead of a stored version. Nothing is stored. The caller must be allowed to upload the module. */
+  /** A script that runs instead of a stored version. Nothing is stored. The caller must be allowed to upload the module. */
   script?: string | null;
+  /** The language of script. Default: javascript. */
+  language?: "" | "javascript" | "python" | null;
   /** A built-in plugin that runs instead of a stored version, like script. */
   plugin?: string | null;
   /** The stage's place in a chain of dry runs; only by default. The input of the first stage is compared with the topic's schema, and the output of the last with its destination. */

@@ -18,7 +18,7 @@ import {
   toast,
   useParam,
 } from "../ui";
-import { fetchScript } from "../workbench/script";
+import { fetchScript, languageOf } from "../workbench/script";
 import { useUsage } from "./usage";
 import { UsageNotice, UsedBy } from "./UsedBy";
 
@@ -31,7 +31,11 @@ function SourceDialog({ module: { name, version, sha256 }, onClose }: { module: 
   return (
     <Dialog wide title={`Source of ${name}@${version}`} onClose={onClose}>
       <ErrorNotice error={error} />
-      {data === undefined ? !error && <Loading /> : <CodeBlock label="JavaScript source">{data}</CodeBlock>}
+      {data === undefined ? (
+        !error && <Loading />
+      ) : (
+        <CodeBlock label={`${languageOf(data).title} source`}>{data.script}</CodeBlock>
+      )}
     </Dialog>
   );
 }

@@ -90,7 +90,8 @@ export default function WelcomePage() {
             </Step>
             <Step number={2} title="Build your first transform" done={transformed}>
               <p className="muted">
-                Preview a built-in plugin that masks the personal data, then activate it. You can also write JavaScript.
+                Preview a built-in plugin that masks the personal data, then activate it. You can also write JavaScript
+                or Python.
               </p>
               <div>
                 <Button

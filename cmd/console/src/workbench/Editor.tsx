@@ -2,14 +2,15 @@ import { autocompletion, closeBrackets, closeBracketsKeymap, type CompletionCont
 import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
 import { javascript, javascriptLanguage } from "@codemirror/lang-javascript";
 import { json } from "@codemirror/lang-json";
-import { bracketMatching, indentOnInput, syntaxHighlighting } from "@codemirror/language";
+import { python, pythonLanguage } from "@codemirror/lang-python";
+import { bracketMatching, indentOnInput, indentUnit, syntaxHighlighting } from "@codemirror/language";
 import { setDiagnostics } from "@codemirror/lint";
 import { EditorView, keymap, lineNumbers, placeholder } from "@codemirror/view";
 import { classHighlighter } from "@lezer/highlight";
 import { useEffect, useRef } from "react";
 import { cspNonce } from "../ui";
 
-const members = new Map([
+const javascriptMembers = new Map([
   ["record", "json() key value keyBytes valueBytes headers header(name) timestamp offset index topic partition place"],
   ["out", "keep() keepValue(value) reject(code,message) route(topic,partition) emit(record)"],
   ["wasmill", "metricAdd(name,delta) principal() sha256(data) hmacSha256(key,data) state table"],
@@ -17,8 +18,18 @@ const members = new Map([
   ["console", "log(…) debug(…) warn(…) error(…)"],
 ]);
 
-/** Completes the API of sdk/js. */
-function completeMember(context: CompletionContext) {
+const pythonMembers = new Map([
+  [
+    "record",
+    "json() key value key_bytes value_bytes headers header(name) timestamp offset index topic partition place",
+  ],
+  ["out", "keep() keep_value(value) reject(code,message) route(topic,partition) emit(topic=,key=,value=)"],
+  ["wasmill", "metric_add(name,delta) principal() fields(…) paths(…) state table"],
+  ["wasmill.table", "get(table,key) get_bytes(table,key)"],
+]);
+
+/** Completes the API of sdk/js or sdk/python. */
+function completeMember(members: Map<string, string>, context: CompletionContext) {
   const typed = context.matchBefore(/(wasmill\.)?\w+\.\w*/);
   const object = typed?.text.replace(/\.\w*$/, "") ?? "";
   const names = members.get(object);
@@ -45,7 +56,15 @@ const replaceSelection = EditorView.domEventHandlers({
 
 const languages = {
   json: [json(), placeholder("No configuration")],
-  javascript: [javascript(), javascriptLanguage.data.of({ autocomplete: completeMember })],
+  javascript: [
+    javascript(),
+    javascriptLanguage.data.of({ autocomplete: completeMember.bind(null, javascriptMembers) }),
+  ],
+  python: [
+    python(),
+    indentUnit.of("    "),
+    pythonLanguage.data.of({ autocomplete: completeMember.bind(null, pythonMembers) }),
+  ],
 };
 
 export interface EditorProps {

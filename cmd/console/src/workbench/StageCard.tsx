@@ -8,7 +8,7 @@ import { pretty } from "./jsontext";
 import { reference, type Place, type Policy, type Stage } from "./model";
 import { OptionsForm } from "./OptionsForm";
 import type { StageReport } from "./preview";
-import { errorLine, fetchScript } from "./script";
+import { errorLine, fetchScript, languageOf } from "./script";
 import { StageTables } from "./StageTables";
 
 const Editor = lazy(() => import("./Editor"));
@@ -32,7 +32,7 @@ interface Props {
 
 const sentence = (text: string) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 
-const kinds = { plugin: "Built-in", script: "JavaScript", module: "Stored" };
+const kinds = { plugin: "Built-in", module: "Stored" };
 
 export function StageCard({
   stage,
@@ -66,7 +66,7 @@ export function StageCard({
   const openScript = useAction(
     (version: number) => fetchScript(stage.module, version),
     (script) => {
-      onChange({ ...stage, source: { kind: "script", script } });
+      onChange({ ...stage, source: { kind: "script", ...script } });
       setTab("code");
     },
   );
@@ -76,7 +76,7 @@ export function StageCard({
       <header>
         <span className="wb-number">{number}</span>
         <h2 className="truncate">{reference(stage)}</h2>
-        <Badge>{kinds[source.kind]}</Badge>
+        <Badge>{source.kind === "script" ? languageOf(source).title : kinds[source.kind]}</Badge>
         <span className="grow" />
         <span className="wb-counts muted small">
           {report && `${report.input} in, ${report.output} out, ${formatCompact(report.fuel)} fuel`}
@@ -101,11 +101,11 @@ export function StageCard({
           )}
           {tab === "code" && source.kind === "script" && (
             <Editor
-              label="JavaScript source"
-              language="javascript"
+              label={`${languageOf(source).title} source`}
+              language={source.language ?? "javascript"}
               initial={source.script}
-              onChange={(script) => onChange({ ...stage, source: { kind: "script", script } })}
-              errorLine={errorLine(stage.module, message ?? "")}
+              onChange={(script) => onChange({ ...stage, source: { ...source, script } })}
+              errorLine={errorLine(stage.module, source, message ?? "")}
               errorText={message}
             />
           )}
@@ -122,7 +122,7 @@ export function StageCard({
         {source.kind === "module" && !fields && (
           <div>
             <Button small busy={openScript.isPending} onClick={() => openScript.mutate(source.version)}>
-              Edit JavaScript source
+              Edit source
             </Button>
           </div>
         )}

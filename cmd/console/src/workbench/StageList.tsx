@@ -3,7 +3,7 @@ import { useState } from "react";
 import { useApi, type Plugin } from "../api";
 import { Button, Command, Dialog, Empty, formatBytes, Loaded } from "../ui";
 import { duplicate, maxStages, newStage, unusedModuleName, type Place, type Policy, type Stage } from "./model";
-import { starterScript } from "./script";
+import { languageOf, type Script } from "./script";
 import { StageCard } from "./StageCard";
 import type { PreviewState } from "./usePreview";
 
@@ -23,9 +23,9 @@ export function StageList({ topic, place, proposed, stages, state, onChange }: P
     onChange([...stages, stage]);
     setChoosing(undefined);
   }
-  function addScript() {
+  function addScript(language?: Script["language"]) {
     const name = unusedModuleName(`${topic.slice(0, 200)}-script`, stages);
-    add(newStage(name, { kind: "script", script: starterScript }));
+    add(newStage(name, { kind: "script", language, script: languageOf({ language }).starter }));
   }
   const preview = state.error ? undefined : state.preview;
   const notes = preview?.outcomes.flatMap((outcome) => outcome.notes) ?? [];
@@ -44,7 +44,7 @@ export function StageList({ topic, place, proposed, stages, state, onChange }: P
             proposed={proposed}
             report={report?.module === stage.module ? report : undefined}
             error={state.error?.stage === i ? state.error.message : undefined}
-            failure={notes.find((note) => note.stage === i && note.message.includes(".js:"))?.message}
+            failure={notes.find((note) => note.stage === i && /\.(js|py):/.test(note.message))?.message}
             onChange={(changed) => onChange(stages.with(i, changed))}
             onMoveUp={i > 0 ? moveTo(i - 1) : undefined}
             onMoveDown={i < stages.length - 1 ? moveTo(i + 1) : undefined}
@@ -64,8 +64,11 @@ export function StageList({ topic, place, proposed, stages, state, onChange }: P
           <Button small disabled={full} onClick={() => setChoosing("plugin")}>
             <Blocks /> Built-in
           </Button>
-          <Button small disabled={full} onClick={addScript}>
+          <Button small disabled={full} onClick={() => addScript()}>
             <Braces /> JavaScript
+          </Button>
+          <Button small disabled={full} onClick={() => addScript("python")}>
+            <Braces /> Python
           </Button>
           <Button small disabled={full} onClick={() => setChoosing("module")}>
             <Package /> Stored module

@@ -1,6 +1,7 @@
 import { hasStatus, path, request, requestText, send, type DerivationInput, WasmillError, type Module } from "../api";
 import { withMember } from "./jsontext";
 import { parsePipeline, scriptText, stagesJSON, type Pipeline, type Place, type Stage } from "./model";
+import { languageOf } from "./script";
 
 /**
  * A change that the workbench can make. `perform` makes it, and `commandOf` gives its equivalent for the CLI.
@@ -92,7 +93,7 @@ async function upload(stages: Stage[]): Promise<Stage[]> {
     }
     const [type, body] =
       source.kind === "script"
-        ? ["text/javascript", scriptText(source.script)]
+        ? [languageOf(source).mediaType, scriptText(source.script)]
         : ["application/wasm", await (await send(path`/v1/plugins/${source.plugin}`)).arrayBuffer()];
     const options = { method: "PUT", body, headers: { "Content-Type": type } };
     const { version } = await request<Module>(path`/v1/modules/${stage.module}`, options);

@@ -3,6 +3,7 @@ import { quote, wasmill } from "../ui";
 import type { Action } from "./action";
 import { compact } from "./jsontext";
 import { reference, scriptText, type Stage } from "./model";
+import { languageOf } from "./script";
 
 /** The shell commands that have the same effect as an action. Each runs only if the previous one succeeded. */
 export function commandOf(action: Action): string {
@@ -51,7 +52,7 @@ function uploadSteps({ module, source }: Stage): string[] {
   if (source.kind === "plugin") {
     return [wasmill("module push", module === source.plugin ? [] : [module], ["--builtin", source.plugin])];
   }
-  const [file, script] = [`${module}.js`, scriptText(source.script)];
+  const [file, script] = [module + languageOf(source).extension, scriptText(source.script)];
   let end = "EOF";
   while (script.includes(end)) end += "_";
   return [`cat > ${quote(file)} <<'${end}'\n${script}${end}`, wasmill("module push", [module, file])];

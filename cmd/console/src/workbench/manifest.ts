@@ -75,7 +75,8 @@ function modulesOf(stages: readonly Stage[]): object[] {
   const modules = new Map<string, object>();
   for (const { module: name, source } of stages) {
     if (source.kind === "plugin") modules.set(name, { name, builtin: source.plugin });
-    if (source.kind === "script") modules.set(name, { name, script: scriptText(source.script) });
+    if (source.kind === "script")
+      modules.set(name, { name, language: source.language, script: scriptText(source.script) });
   }
   return [...modules.values()];
 }

@@ -6,6 +6,7 @@ import {
   type StageFailures,
 } from "../api";
 import { compact, elements, member, syntaxError, withMember } from "./jsontext";
+import type { Script } from "./script";
 
 export type Place = "write" | "view" | "derivation";
 export type Policy = ServedStage["on_error"];
@@ -15,7 +16,7 @@ export type StageOptions = Omit<ServedStage, "module" | "version" | "config">;
 
 /** Where a stage's code comes from. Plugins and scripts are uploaded only when the draft is deployed. */
 export type Source =
-  { kind: "plugin"; plugin: string } | { kind: "script"; script: string } | { kind: "module"; version: number };
+  { kind: "plugin"; plugin: string } | ({ kind: "script" } & Script) | { kind: "module"; version: number };
 
 export interface Stage {
   id: string;

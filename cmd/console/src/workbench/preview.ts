@@ -178,6 +178,7 @@ function dryRun(
   const settings = { on_error, dead_letter_topic, limits, decode, encode, schema_id, tables };
   const draft = {
     script: source.kind === "script" ? scriptText(source.script) : undefined,
+    language: source.kind === "script" ? source.language : undefined,
     plugin: source.kind === "plugin" ? source.plugin : undefined,
   };
   const records = batch.map(({ outcome, record }) => ({ ...record, partition: outcome.sample.partition }));

@@ -1,26 +1,53 @@
 import { path, send } from "../api";
 
-export const starterScript = `export function transform(record, out) {
+export const languages = {
+  javascript: {
+    title: "JavaScript",
+    extension: ".js",
+    mediaType: "text/javascript",
+    starter: `export function transform(record, out) {
   const value = record.json();
   if (value === null) return out.keep(); // a tombstone
   value.processed = true;
   out.keepValue(value);
 }
-`;
+`,
+  },
+  python: {
+    title: "Python",
+    extension: ".py",
+    mediaType: "text/x-python",
+    starter: `def transform(record, out):
+    value = record.json()
+    if value is None:  # a tombstone
+        return out.keep()
+    value["processed"] = True
+    out.keep_value(value)
+`,
+  },
+};
+
+export interface Script {
+  script: string;
+  /** Absent for JavaScript, as in the API and in manifests. */
+  language?: "python";
+}
+
+export const languageOf = ({ language }: Pick<Script, "language">) => languages[language ?? "javascript"];
 
 /** The line that an error message names in a module's script. */
-export function errorLine(module: string, message: string): number | undefined {
-  const after = message.split(`${module}.js:`)[1];
+export function errorLine(module: string, script: Script, message: string): number | undefined {
+  const after = message.split(`${module}${languageOf(script).extension}:`)[1];
   return Number.parseInt(after ?? "") || undefined;
 }
 
 const dataSection = 11;
 
 /**
- * Downloads a module and returns the script that it was uploaded from. wasm/javascript stores the file name, a zero
+ * Downloads a module and returns the script that it was uploaded from. wasm/interpreter stores the file name, a zero
  * byte and the script at the end of the data section.
  */
-export async function fetchScript(module: string, version: number): Promise<string> {
+export async function fetchScript(module: string, version: number): Promise<Script> {
   const response = await send(path`/v1/modules/${module}`, {
     query: { version },
     headers: { Accept: "application/wasm" },
@@ -29,10 +56,11 @@ export async function fetchScript(module: string, version: number): Promise<stri
   const end = data.lastIndexOf(0);
   const decode = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
   const script = decode(data.subarray(end + 1));
-  if (end < 3 || decode(data.subarray(end - 3, end)) !== ".js" || !script.includes("transform")) {
-    throw new Error(`${module}@${version} was not uploaded as JavaScript, so its source is not available.`);
+  const extension = end < 3 ? "" : decode(data.subarray(end - 3, end));
+  if (![".js", ".py"].includes(extension) || !/transform|each/.test(script)) {
+    throw new Error(`${module}@${version} was not uploaded as a script, so its source is not available.`);
   }
-  return script;
+  return extension === ".py" ? { script, language: "python" } : { script };
 }
 
 function section(wasm: Uint8Array, wanted: number): Uint8Array {

@@ -23,7 +23,6 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/expected"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/recordtext"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/schemas"
-	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
@@ -46,9 +45,11 @@ func (a commands) modulePush() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "push [NAME] {FILE | --builtin PLUGIN}",
 		Short: "Upload a module, or a new version of it",
-		Long: `Upload a module or a new version of it: a .wasm file, a JavaScript transform in a .js file, or a built-in
+		Long: `Upload a module or a new version of it: a .wasm file, a script in a .js or .py file, or a built-in
 plugin from 'wasmill plugin list'. NAME defaults to the name of the file or plugin. Uploading identical
-bytes does not create a version. Pipelines continue to use the version that they reference.`,
+bytes does not create a version. Pipelines continue to use the version that they reference.
+
+A Python script is bundled with the modules that it imports from its directory and from requirements.txt.`,
 		Example: `  wasmill module push redact build/redact.wasm
   wasmill module push redact.js
   wasmill module push --builtin redact
@@ -90,8 +91,9 @@ func moduleToPush(cmd *cobra.Command, given []string, builtin string) (name stri
 		return "", nil, exit.Usagef(cmd, "missing argument: specify a file, or a built-in plugin with --builtin")
 	}
 	file := given[len(given)-1]
-	if wasm, err = textfile.Read(file); err != nil { // a binary module has no byte order mark
-		return "", nil, exit.UsageError(err, "Specify a WebAssembly file; 'wasmill plugin new' creates a project that builds one.")
+	const hint = "Specify a WebAssembly file; 'wasmill plugin new' creates a project that builds one."
+	if wasm, err = readModule(cmd.Context(), file, hint); err != nil {
+		return "", nil, err
 	}
 	if len(given) == 2 {
 		return given[0], wasm, nil
@@ -211,7 +213,7 @@ func (a commands) moduleTest() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "test {NAME[@VERSION] | FILE}",
 		Short: "Run a module on sample records without writing them",
-		Long: `Run a module on sample records without writing them. A .wasm or .js file runs locally, as it would in a
+		Long: `Run a module on sample records without writing them. A .wasm, .js or .py file runs locally, as it would in a
 broker.
 
 The input is the same as for 'produce --format ndjson': one JSON object per line with key, value, headers

@@ -17,17 +17,37 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/textfile"
 	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/wasm/python/bundle"
+	"github.com/wasmill/wasmill/wasm/script"
 )
 
-// isScript reports whether a file holds JavaScript rather than WebAssembly.
+// isScript reports whether a file is uploaded as JavaScript rather than WebAssembly.
 func isScript(file string) bool { return filepath.Ext(file) == ".js" }
 
 // isModuleFile tells a file from the name of a module, which has no dot.
-func isModuleFile(arg string) bool { return isScript(arg) || filepath.Ext(arg) == ".wasm" }
+func isModuleFile(arg string) bool { return script.OfFile(arg) != nil || filepath.Ext(arg) == ".wasm" }
+
+func withoutExtension(file string) string {
+	if !isModuleFile(file) {
+		return file
+	}
+	return strings.TrimSuffix(file, filepath.Ext(file))
+}
 
 // nameOfFile is what a file's module is called that gets no other name.
-func nameOfFile(file string) string {
-	return strings.TrimSuffix(strings.TrimSuffix(filepath.Base(file), ".wasm"), ".js")
+func nameOfFile(file string) string { return withoutExtension(filepath.Base(file)) }
+
+// readModule returns what to upload for a file. Python becomes a module here, because it needs the files beside it. The hint is
+// for a file that cannot be read.
+func readModule(ctx context.Context, file, hint string) ([]byte, error) {
+	code, err := textfile.Read(file) // a binary module has no byte order mark
+	if err != nil {
+		return nil, exit.UsageError(err, hint)
+	}
+	if script.OfFile(file) == script.Python {
+		return bundle.Module(ctx, file, code)
+	}
+	return code, nil
 }
 
 // withModule runs f on the module that an argument names: NAME[@VERSION] in the broker at --server, or a file. The file is
@@ -40,9 +60,9 @@ func (a commands) withModule(cmd *cobra.Command, arg string, f func(c *client.Cl
 		}
 		return a.WithClient(func(c *client.Client) error { return f(c, name, version) })
 	}
-	code, err := textfile.Read(arg)
+	code, err := readModule(cmd.Context(), arg, "Specify a file, or a module without .wasm, .js or .py.")
 	if err != nil {
-		return exit.UsageError(err, "Specify a file, or a module without .wasm or .js.")
+		return err
 	}
 	var log bytes.Buffer // of no interest once the broker runs
 	broker, err := env.StartBroker(cmd.Context(), "", &log)
@@ -61,17 +81,17 @@ func (a commands) withModule(cmd *cobra.Command, arg string, f func(c *client.Cl
 	})
 }
 
-func upload(ctx context.Context, c *client.Client, name string, code []byte, script bool) (*client.Module, error) {
-	if script {
+func upload(ctx context.Context, c *client.Client, name string, code []byte, source bool) (*client.Module, error) {
+	if source {
 		return c.PutScript(ctx, name, code)
 	}
 	return c.PutModule(ctx, name, code)
 }
 
 // push uploads a module and says which version it is, and whether it was there already.
-func (a commands) push(ctx context.Context, c *client.Client, name string, code []byte, script bool) error {
+func (a commands) push(ctx context.Context, c *client.Client, name string, code []byte, source bool) error {
 	before, _ := c.Module(ctx, name, 0) // what is wrong, the upload says better
-	m, err := upload(ctx, c, name, code, script)
+	m, err := upload(ctx, c, name, code, source)
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -78,7 +77,7 @@ func (a commands) moduleSign() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sign FILE --sign-key KEY",
 		Short: "Sign a module file",
-		Long: `Sign a .wasm file, or build a .js file into a module and sign that. The result is an ordinary module that
+		Long: `Sign a .wasm file, or build a script into a module and sign that. The result is an ordinary module that
 anyone can upload. Signatures by other keys are kept. This command needs no broker.`,
 		Example: "  wasmill module sign redact.wasm --sign-key release.key --output signed/redact.wasm",
 		Args:    cmdline.Args(1, 1),
@@ -94,7 +93,7 @@ anyone can upload. Signatures by other keys are kept. This command needs no brok
 				return err
 			}
 			if out == "" {
-				out = strings.TrimSuffix(strings.TrimSuffix(given[0], ".js"), ".wasm") + ".signed.wasm"
+				out = withoutExtension(given[0]) + ".signed.wasm"
 			}
 			if err := os.WriteFile(out, code, 0o644); err != nil {
 				return err

@@ -67,7 +67,7 @@ select the new one with 'wasmill pipeline set'.`,
 			if err := p.RunBuild(cmd.Context(), a.Err); err != nil {
 				return err
 			}
-			code, err := os.ReadFile(p.Output())
+			code, err := readModule(cmd.Context(), p.Output(), "Check \"module\" in "+sdk.ProjectFile+".")
 			if err != nil {
 				return err
 			}

@@ -16,7 +16,7 @@ import (
 	"github.com/wasmill/wasmill/core/record/recordjson"
 	"github.com/wasmill/wasmill/core/server/httpapi/internal/records"
 	"github.com/wasmill/wasmill/core/server/httpapi/internal/wire"
-	"github.com/wasmill/wasmill/wasm/javascript"
+	"github.com/wasmill/wasmill/wasm/script"
 )
 
 // ModuleBroker is the part of a broker that stores and runs modules.
@@ -41,9 +41,10 @@ type Modules struct {
 func (h Modules) Put(c *wire.Call) error {
 	name := c.Param(0)
 	t := wire.MediaType(c.HTTP.Request.Header.ContentType())
-	script := wire.IsMedia(t, wire.MediaScript)
-	if len(t) > 0 && !script && !wire.IsMedia(t, wire.MediaWasm) && !wire.IsMedia(t, wire.MediaOctets) {
-		return errcode.New(errcode.UnsupportedMediaType, "Content-Type is %q; a module is %s or %s", wire.Clip(t), wire.MediaWasm, wire.MediaScript)
+	language := script.OfMediaType(string(t))
+	if len(t) > 0 && language == nil && !wire.IsMedia(t, wire.MediaWasm) && !wire.IsMedia(t, wire.MediaOctets) {
+		return errcode.New(errcode.UnsupportedMediaType, "Content-Type is %q; a module is %s, %s or %s", wire.Clip(t), wire.MediaWasm,
+			script.JavaScript.MediaType, script.Python.MediaType)
 	}
 	b, err := c.Body.Read(c.Ctx, c.Limits.MaxModuleBytes)
 	if err != nil {
@@ -51,8 +52,8 @@ func (h Modules) Put(c *wire.Call) error {
 	}
 	defer b.Close()
 	wasm := b.Bytes()
-	if script {
-		if wasm, err = javascript.Module(name+".js", wasm); err != nil {
+	if language != nil {
+		if wasm, err = language.Module(name+language.Extension, wasm); err != nil {
 			return errcode.New(errcode.InvalidModule, "module %q: %w", name, err)
 		}
 	}

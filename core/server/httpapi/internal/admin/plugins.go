@@ -10,7 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/record/recordjson"
 	"github.com/wasmill/wasmill/core/server/httpapi/internal/wire"
 	"github.com/wasmill/wasmill/plugins"
-	"github.com/wasmill/wasmill/wasm/javascript"
+	"github.com/wasmill/wasmill/wasm/script"
 )
 
 // ListPlugins lists the built-in plugins. They are part of every binary, so any authenticated caller may read them.
@@ -37,7 +37,10 @@ func (Modules) GetPlugin(c *wire.Call) error {
 
 // draftOf returns the module that the body of a dry run supplies, or nil if the dry run uses a stored version.
 func draftOf(name string, version int, d *recordjson.DryRun, maxBytes int) (wasm []byte, err error) {
+	language := script.Named(d.Language)
 	switch {
+	case language == nil || d.Language != "" && d.Script == nil:
+		return nil, errcode.New(errcode.InvalidRequest, "language is javascript or python, and needs a script")
 	case d.Script == nil && d.Plugin == nil:
 		return nil, nil
 	case version != 0 || d.Script != nil && d.Plugin != nil:
@@ -47,7 +50,7 @@ func draftOf(name string, version int, d *recordjson.DryRun, maxBytes int) (wasm
 	case len(*d.Script) > maxBytes:
 		return nil, errcode.New(errcode.InvalidModule, "the script has %d bytes, the limit is %d", len(*d.Script), maxBytes)
 	default:
-		wasm, err = javascript.Module(name+".js", []byte(*d.Script))
+		wasm, err = language.Module(name+language.Extension, []byte(*d.Script))
 	}
 	if err != nil {
 		return nil, errcode.New(errcode.InvalidModule, "module %q: %w", name, err)

@@ -19,7 +19,6 @@ const (
 	MediaNDJSON  = "application/x-ndjson"
 	MediaSSE     = "text/event-stream"
 	MediaWasm    = "application/wasm"
-	MediaScript  = "text/javascript"
 	MediaOctets  = "application/octet-stream"
 )
 

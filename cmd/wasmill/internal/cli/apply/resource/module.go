@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -16,8 +17,10 @@ import (
 	"github.com/wasmill/wasmill/core/stream/transform"
 	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
-	"github.com/wasmill/wasmill/wasm/javascript"
-	"github.com/wasmill/wasmill/wasm/module"
+	"github.com/wasmill/wasmill/wasm/interpreter"
+	"github.com/wasmill/wasmill/wasm/python"
+	"github.com/wasmill/wasmill/wasm/python/bundle"
+	"github.com/wasmill/wasmill/wasm/script"
 )
 
 // Module is a module with the versions that stages use. Version numbers differ between clusters, so versions are
@@ -32,9 +35,10 @@ type Module struct {
 
 // Code is one version of a module.
 type Code struct {
-	Builtin string `json:"builtin,omitempty" doc:"The name of a built-in plugin."`
-	Script  string `json:"script,omitempty" manifest:"literal" doc:"JavaScript source."`
-	File    string `json:"file,omitempty" doc:"A .js or .wasm file, relative to this manifest."`
+	Builtin  string `json:"builtin,omitempty" doc:"The name of a built-in plugin."`
+	Script   string `json:"script,omitempty" manifest:"literal" doc:"The source of a script."`
+	Language string `json:"language,omitempty" doc:"The language of script: javascript, the default, or python."`
+	File     string `json:"file,omitempty" doc:"A .js, .py or .wasm file, relative to this manifest."`
 
 	sha256  string
 	plugin  string // the built-in plugin, of any release, that the code is
@@ -143,20 +147,27 @@ func (v *Code) load(r *Report, path, name string) (wasm []byte) {
 	if !r.exactlyOne(path, "builtin, script and file", v.Builtin != "", v.Script != "", v.File != "") {
 		return nil
 	}
-	key, script := "script", []byte(v.Script)
-	var err error
+	key, source, language := "script", []byte(v.Script), script.Named(v.Language)
+	if language == nil || v.Language != "" && v.Script == "" {
+		r.Problem(path+"language", `language is "javascript" or "python", and needs the key "script"`)
+		return nil
+	}
 	if v.File != "" {
 		data, ok := r.readFile(path, v.File)
-		if !ok || !strings.EqualFold(filepath.Ext(v.File), ".js") {
+		if language = script.OfFile(v.File); !ok || language == nil {
 			return data
 		}
-		key, script = "file", manifest.NormalizeText(data)
+		key, source = "file", manifest.NormalizeText(data)
 	}
-	if v.Builtin != "" {
+	var err error
+	switch {
+	case v.Builtin != "":
 		key = "builtin"
 		wasm, err = plugins.Module(v.Builtin)
-	} else {
-		wasm, err = javascript.Module(name+".js", script)
+	case v.File != "" && language == script.Python:
+		wasm, err = bundle.Module(context.Background(), r.Entry.Path(v.File), source)
+	default:
+		wasm, err = language.Module(name+language.Extension, source)
 	}
 	if err != nil {
 		r.Problem(path+key, "%v", err)
@@ -251,14 +262,30 @@ func (m *Module) Export(ctx context.Context, e *Exporting) (bool, error) {
 		if v.Builtin = builtinName(wasm); v.Builtin != "" {
 			continue
 		}
-		data, extension := wasm, ".wasm"
-		if script := scriptOf(m.Name, wasm); script != nil {
-			data, extension = script, ".js"
-		}
-		v.File = e.AddFile("modules/", versionName(m.Name, i, len(all)), extension, data)
+		v.File = exportCode(e, m.Name, versionName(m.Name, i, len(all)), wasm)
 	}
 	return true, nil
 }
+
+// exportCode adds a module's file, and returns its path. That is the script if Code.load builds exactly this module from it.
+func exportCode(e *Exporting, name, version string, wasm []byte) string {
+	source, isScript := interpreter.Script(wasm)
+	rebuilds := func(language *script.Language, file string) bool {
+		built, err := language.Module(file, manifest.NormalizeText(source))
+		return err == nil && bytes.Equal(built, wasm)
+	}
+	// The name of a Python file is a part of its module, so each gets a directory.
+	if file, ok := python.File(wasm); ok && plainPythonFile.MatchString(file) && rebuilds(script.Python, file) {
+		return e.AddFile("modules/"+version+"/", strings.TrimSuffix(file, ".py"), ".py", source)
+	}
+	if isScript && rebuilds(script.JavaScript, name+".js") {
+		return e.AddFile("modules/", version, ".js", source)
+	}
+	return e.AddFile("modules/", version, ".wasm", wasm)
+}
+
+// plainPythonFile matches the names that AddFile keeps.
+var plainPythonFile = regexp.MustCompile(`^[\w-]{1,100}\.py$`)
 
 // builtinName returns the name of the built-in plugin that has these bytes, or "".
 func builtinName(wasm []byte) string {
@@ -268,19 +295,4 @@ func builtinName(wasm []byte) string {
 		}
 	}
 	return ""
-}
-
-// scriptOf returns the script from which Code.load builds exactly this module, or nil. The script follows its file name
-// at the end of the data section.
-func scriptOf(name string, wasm []byte) []byte {
-	r, err := module.Open(wasm)
-	for err == nil && r.Err() == nil && r.Left() > 0 {
-		id, content := r.Byte(), r.Sized()
-		if _, script, found := bytes.Cut(content.Rest(), []byte(name+".js\x00")); found && id == module.SectionData {
-			if built, err := javascript.Module(name+".js", manifest.NormalizeText(script)); err == nil && bytes.Equal(built, wasm) {
-				return script
-			}
-		}
-	}
-	return nil
 }

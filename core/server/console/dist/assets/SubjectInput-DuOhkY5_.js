@@ -1,1 +1,0 @@
-import{u as t,j as a}from"./index-Bz8_jbz5.js";import{N as r}from"./TopicInput-DM28wyE7.js";function o(s){const{data:e}=t("/subjects",{refresh:!1});return a.jsx(r,{...s,spellCheck:!1,names:e??[]})}export{o as S};

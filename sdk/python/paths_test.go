@@ -1,0 +1,48 @@
+//go:build !race
+
+package python_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/wasmill/wasmill/core/record"
+)
+
+func TestDeclaredFields(t *testing.T) {
+	g := load(t, `import decimal, wasmill
+@wasmill.paths("id: integer?", "user.name", "items.n", "any")
+def transform(v, out, record): exec(record.key)
+`, nil)
+	const items = `{"items":[{"n":1,"x":"a"},{"n":2,"x":"b"},{"n":3,"x":"c"}]}`
+	for _, c := range []struct{ code, value, want string }{
+		{`out.keep()`, `{ "id": 1, "any": [1.50, 1e2, 12345678901234567890123, 0.12345678901234567890123] }`, "unchanged"},
+		{`v["id"] += 1; out.keep()`, `{"z":1.50,"id":9007199254740992}`, `{"z":1.50,"id":9007199254740993}`},
+		{`v["user"]["name"] += "\n"; out.keep()`, `{"user":{"age":3,"name":"\u00e9"}}`, `{"user":{"age":3,"name":"é\n"}}`},
+		{`del v["id"]; v["user"] = {"name": None}; out.keep()`, `{"id":1,"z":0}`, `{"z":0,"user":{"name":null}}`},
+		{`v["any"] = (True, 2**64, decimal.Decimal("0.10"), {1: 0.5}); out.keep()`, `{}`, `{"any":[true,18446744073709551616,0.10,{"1":0.5}]}`},
+		{`v["items"] = [i for i in v["items"] if i["n"] != 2][::-1]; out.keep()`, items, `{"items":[{"n":3,"x":"c"},{"n":1,"x":"a"}]}`},
+		{`v["items"].insert(0, {"n": 0}); out.keep()`, `{"items":[{"n":1,"x":"a"}]}`, `{"items":[{"n":0},{"n":1,"x":"a"}]}`},
+		{`v["id"] = 2; out.route("a", 0); v["id"] = 3; out.emit(topic="b", key="k"); out.keep_value(dict(v))`, `{"id":1,"z":0}`,
+			`{"id":3} | a/0: {"id":2,"z":0} | b/-1: {"id":3,"z":0}`},
+		{`out.keep()`, `{"id":"1"}`, `rejected: id`},
+		{`v["z"] = 1; out.keep()`, `{}`, `rejected: z`},
+		{`out.keep_value(v)`, `{"z":0}`, "rejected: has only the declared fields"},
+		{`record.json()`, `{}`, "rejected: only as the declared fields"},
+		{`v["any"] = v; out.keep()`, `{}`, "rejected: contains itself"},
+		{`v["any"] = b""; out.keep()`, `{}`, "rejected: bytes is not JSON serializable"},
+	} {
+		got := outcome(g.Run(record.Record{Key: []byte(c.code), Value: []byte(c.value)}))
+		reason, fails := strings.CutPrefix(c.want, "rejected: ")
+		if got != c.want && (!fails || !strings.HasPrefix(got, "rejected: ") || !strings.Contains(got, reason)) {
+			t.Errorf("%s: got %s, want %s", c.code, got, c.want)
+		}
+	}
+	if got := outcome(g.Run(record.Record{Key: []byte("1 / 0")})); got != "unchanged" {
+		t.Errorf("a tombstone: %s", got)
+	}
+	g = load(t, "import wasmill\ntransform = wasmill.paths('a')(lambda v, out: 1 / 0)\ndef tombstone(record, out): out.keep_value(record.key)", nil)
+	if got := outcome(g.Run(record.Record{Key: []byte("k")})); got != "k" {
+		t.Errorf("a tombstone with its function: %s", got)
+	}
+}

@@ -1,0 +1,156 @@
+"""Loads the script, and converts values for core.c. Every instance imports this, so it imports only built-in modules."""
+
+import _json
+import gc
+import sys
+
+_VALUE, _ALL_FIELDS = 2, 15
+_VARARGS = 0x04
+_SUSPENDS = 0x20 | 0x80 | 0x200  # the flags of generators, coroutines and asynchronous generators
+_MAX_MESSAGE, _MAX_LIBRARY_FRAMES, _MAX_OWN_FRAMES = 400, 3, 8  # the broker keeps 1024 bytes
+
+_script = type(sys)("__transform__")
+
+
+def load(path: str) -> tuple[object, int, int, bytes | None, object]:
+    """Runs the script. Returns transform, its number of arguments, its parts and its declared fields, and tombstone."""
+    _script.__file__ = path
+    sys.modules[_script.__name__] = _script
+    with open(path, "rb") as source:
+        code = compile(source.read(), path, "exec", dont_inherit=True)
+    exec(code, vars(_script))
+    transform = getattr(_script, "transform", None)
+    if not callable(transform):
+        raise TypeError('the script has no "def transform(record, out)"')
+    _count_arguments(getattr(_script, "init", None), "init(config)", 1, 1)
+    fields, paths = getattr(transform, "wasmill_fields", _ALL_FIELDS), getattr(transform, "wasmill_paths", None)
+    if paths is None:
+        return transform, _count_arguments(transform, "transform(record, out)", 2, 2), fields, None, None
+    tombstone = getattr(_script, "tombstone", None)
+    _count_arguments(tombstone, "tombstone(record, out)", 2, 2)
+    arguments = _count_arguments(transform, "transform(value, out, record)", 2, 3)
+    return transform, arguments, fields | _VALUE, to_json({"paths": paths}), tombstone
+
+
+def _count_arguments(function: object, signature: str, least: int, most: int) -> int:
+    """Returns how many arguments to pass. It refuses a function that would fail or do nothing on every call."""
+    if type(function) is not type(load):
+        return most
+    code = function.__code__
+    count = most if code.co_flags & _VARARGS else min(code.co_argcount, most)
+    if count < max(least, code.co_argcount - len(function.__defaults__ or ())) or code.co_flags & _SUSPENDS:
+        raise TypeError(
+            f'write "def {signature}", without async and yield, at {_place(code.co_filename, code.co_firstlineno)}'
+        )
+    return count
+
+
+def configure(config: str) -> None:
+    if hasattr(_script, "init"):
+        _script.init(from_json(config))
+    gc.freeze()  # collections need not visit the modules again
+
+
+def _place(path: str, line: int) -> str:
+    return f"{path.removeprefix('/.python').removeprefix('/.packages').lstrip('/')}:{line}"
+
+
+def describe(error: BaseException, traceback: object) -> bytes:
+    """Returns an error and its frames on one line, innermost first. The frames of libraries never displace the user's."""
+    message = str(error)
+    if isinstance(error, SyntaxError) and error.filename and error.lineno:
+        message = f"{error.msg} at {_place(error.filename, error.lineno)}"
+    frames = []
+    while traceback is not None:
+        frames.append((traceback.tb_frame.f_code, traceback.tb_lineno))
+        traceback = traceback.tb_next
+    own, library = {}, {}
+    for code, line in reversed(frames):
+        frame = f" at {code.co_name} ({_place(code.co_filename, line)})"
+        if not code.co_filename.startswith(("/.", "<")):
+            own[frame] = None
+        elif not own and not code.co_filename.startswith(("<frozen importlib", "/.python/wasmill", "/.python/_wasmill")):
+            library[frame] = None
+    text = type(error).__name__ + (": " if message else "") + " ".join(message[:_MAX_MESSAGE].splitlines())
+    text += "".join([*library][:_MAX_LIBRARY_FRAMES] + [*own][:_MAX_OWN_FRAMES])
+    return text.replace("\0", " ").encode("utf-8", "backslashreplace")
+
+
+def _refuse_constant(name: str) -> None:
+    raise ValueError(f"{name} is not valid JSON")
+
+
+class _Decoder:
+    strict = True
+    object_hook = object_pairs_hook = None
+    parse_float, parse_int, parse_constant = float, int, _refuse_constant
+
+
+_scan = _json.make_scanner(_Decoder)
+
+
+def from_json(text: str) -> object:
+    """Equals json.loads, whose import would double the time to start. Only white space and errors need it."""
+    try:
+        value, end = _scan(text, 0)
+        if end == len(text):
+            return value
+    except Exception:
+        pass
+    import json
+
+    return json.loads(text, parse_constant=_refuse_constant)
+
+
+class _Number(str):
+    """The digits of a Decimal, which are written without quotes."""
+
+
+def _as_number(value: object) -> _Number:
+    decimal = sys.modules.get("decimal")
+    if decimal is None or not isinstance(value, decimal.Decimal):
+        raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
+    if not value.is_finite():
+        raise ValueError(f"{value} is not valid JSON")
+    return _Number(value)
+
+
+def _refuse(value: object) -> None:
+    raise TypeError
+
+
+def _quote(text: str) -> str:
+    return text if type(text) is _Number else _json.encode_basestring(text)
+
+
+_encode = _json.make_encoder(None, _refuse, _json.encode_basestring, None, ":", ",", False, False, False)
+_encode_decimals = _json.make_encoder(None, _as_number, _quote, None, ":", ",", False, False, False)
+
+
+def to_json(value: object) -> bytes:
+    try:
+        parts = _encode(value, 0)
+    except TypeError:
+        parts = _encode_decimals(value, 0)
+    return "".join(parts).encode("utf-8", "backslashreplace")  # a lone surrogate becomes its JSON escape
+
+
+def to_headers(headers: object) -> tuple[tuple[object, object], ...]:
+    if hasattr(headers, "items"):
+        headers = headers.items()
+    if hasattr(headers, "__iter__") and not isinstance(headers, (str, bytes)):
+        pairs = list(headers)
+        if all(isinstance(pair, (tuple, list)) and len(pair) == 2 for pair in pairs):
+            return tuple(map(tuple, pairs))
+    raise TypeError("headers must be a dict or a list of (name, value)")
+
+
+def to_timestamp(at: object) -> int:
+    if isinstance(at, (int, float)) and not isinstance(at, bool):
+        return int(at)
+    import datetime
+
+    if not isinstance(at, datetime.datetime):
+        raise TypeError(f"a timestamp must be Unix milliseconds or a datetime, not {type(at).__name__}")
+    epoch = datetime.datetime(1970, 1, 1, tzinfo=None if at.utcoffset() is None else datetime.UTC)
+    return (at - epoch) // datetime.timedelta(milliseconds=1)
