@@ -48,7 +48,7 @@ type Decimal string
 
 // Origin tells the broker which element of an array a struct came from. Embed it in the element's type if the handler
 // reorders or removes elements, so that their undeclared members move with them. A new element has the zero value.
-type Origin struct{ id uint64 }
+type Origin struct{ id uint64 } //nolint:unused // frames are copied into it by offset
 
 // Record returns the record that the handler was called for. Value is not available in a typed transform.
 func (o *Output) Record() *Record { return o.record }
