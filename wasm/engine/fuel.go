@@ -37,7 +37,7 @@ type OutOfFuelError struct {
 
 func (e *OutOfFuelError) Error() string {
 	if e.Start {
-		return fmt.Sprintf("it was stopped after %d units of fuel, the most for a start: it loops, or must leave the work to the first record, with a higher fuel_per_record", e.Limit)
+		return fmt.Sprintf("it was stopped after %d units of fuel, the most for a start: it loops, or must leave some of the work to the first record", e.Limit)
 	}
 	if e.Batch > 0 {
 		return fmt.Sprintf("it was stopped after %d units of fuel, as others of its batch have used %d and did not come to an end; send it in a batch of its own, or raise fuel_per_batch", e.Limit, e.Batch)
