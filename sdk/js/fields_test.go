@@ -43,6 +43,10 @@ var eachCalls = []call{
 		anyIs(`{"a":"1970-01-01T00:00:00.000Z","b":[null,null,null],"5":true,"d":{"e":null}}`)},
 	{`const a = o.any = [{toJSON() { a.length = 0; o.any = 0; return 1 }}, {}]; out.keep()`, anyIs(`[1,null]`)},
 	{`Object.defineProperty(o.user, "mail", {get: () => "got"}); out.keep()`, changedOrder(`é\u0040x`, `got`)},
+	{`o.any = "a1".match(/(\d)/); out.keep()`, anyIs(`["1","1"]`)},
+	{`o.items.n = "***"; out.keep()`, "error: the script set 'n' on an array"},
+	{`o.user = {}; out.keep()`, "error: a new object cannot replace it"},
+	{`o.items = o.items.map((i) => ({n: 2 * i.n})).reverse(); out.keep()`, "error: a new object cannot replace it"},
 	{`o.any = o; out.keep()`, "error: the value is circular"},
 	{`o.any = {toJSON() { throw new Error("no") }}; out.keep()`, "error: Error: no at toJSON"},
 	{`o.any = 0 / 0; out.keep()`, `error: "any"`},
@@ -113,11 +117,17 @@ func TestEachRoutesAndPassesTombstones(t *testing.T) {
 const vectorScript = `
 	const sorted = (value) => JSON.stringify(value, (_, v) =>
 		v?.constructor === Object ? Object.fromEntries(Object.entries(v).sort()) : v);
+	function assign(old, now, copies) {
+		if (typeof now !== "object" || now === null || old?.constructor !== now.constructor) return now;
+		if (Array.isArray(now)) return now.map((element, i) => assign(old[i], element));
+		for (const name in old) if (!(name in now)) delete old[name];
+		for (const name in now) old[name] = copies ? now[name] : assign(old[name], now[name]);
+		return old;
+	}
 	export function each(o, out, r) {
-		const [decoded, changed] = JSON.parse(r.key);
+		const [decoded, changed, copies] = JSON.parse(r.key);
 		if (sorted(o) !== sorted(decoded)) throw new Error("decoded " + sorted(o));
-		for (const name in o) delete o[name];
-		Object.assign(o, changed);
+		assign(o, changed, copies);
 		out.keep();
 	}`
 
@@ -128,7 +138,7 @@ func TestFieldVectors(t *testing.T) {
 	var vectors []struct {
 		Name, Value, Result, Error string
 		Declaration                struct{ Paths json.RawMessage }
-		Decoded, Changed           json.RawMessage
+		Decoded, Changed, Copies   json.RawMessage
 	}
 	if err := json.Unmarshal(readFile(t, "../spec/field-vectors.json"), &vectors); err != nil {
 		t.Fatal(err)
@@ -150,7 +160,7 @@ func TestFieldVectors(t *testing.T) {
 		if v.Error != "" {
 			want.want = "error: " + v.Error
 		}
-		key, _ := json.Marshal([]json.RawMessage{v.Decoded, v.Changed})
+		key, _ := json.Marshal([]json.RawMessage{v.Decoded, v.Changed, v.Copies})
 		want.check(t, guests[paths].Run(record.Record{Key: key, Value: []byte(v.Value)}))
 	}
 	if len(guests) == 0 {

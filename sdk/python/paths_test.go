@@ -22,6 +22,8 @@ def transform(v, out, record): exec(record.key)
 		{`del v["id"]; v["user"] = {"name": None}; out.keep()`, `{"id":1,"z":0}`, `{"z":0,"user":{"name":null}}`},
 		{`v["any"] = (True, 2**64, decimal.Decimal("0.10"), {1: 0.5}); out.keep()`, `{}`, `{"any":[true,18446744073709551616,0.10,{"1":0.5}]}`},
 		{`v["items"] = [i for i in v["items"] if i["n"] != 2][::-1]; out.keep()`, items, `{"items":[{"n":3,"x":"c"},{"n":1,"x":"a"}]}`},
+		{`v["items"] = [{**i, "n": 2 * i["n"]} for i in v["items"]][::-1]; out.keep()`, items, "rejected: a new object cannot replace it"},
+		{`v["user"] = {}; out.keep()`, `{"user":{"ssn":"1"}}`, "rejected: a new object cannot replace it"},
 		{`v["items"].insert(0, {"n": 0}); out.keep()`, `{"items":[{"n":1,"x":"a"}]}`, `{"items":[{"n":0},{"n":1,"x":"a"}]}`},
 		{`v["id"] = 2; out.route("a", 0); v["id"] = 3; out.emit(topic="b", key="k"); out.keep_value(dict(v))`, `{"id":1,"z":0}`,
 			`{"id":3} | a/0: {"id":2,"z":0} | b/-1: {"id":3,"z":0}`},

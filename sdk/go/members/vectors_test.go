@@ -21,6 +21,7 @@ type vector struct {
 	Frame       string          `json:"frame,omitempty"`
 	Decoded     json.RawMessage `json:"decoded,omitempty"`
 	Changed     json.RawMessage `json:"changed,omitempty"`
+	Copies      bool            `json:"copies,omitempty"`
 	Output      string          `json:"output,omitempty"`
 	Result      string          `json:"result,omitempty"`
 	Error       string          `json:"error,omitempty"`
@@ -47,6 +48,25 @@ func marshal(t testing.TB, v any) []byte {
 	return bytes.TrimSpace(b.Bytes())
 }
 
+// inPlace gives each object of a value the origin of the given object in the same place.
+func inPlace(value, given any) any {
+	switch value := value.(type) {
+	case map[string]any:
+		if old, ok := given.(map[string]any); ok {
+			for name, member := range value {
+				inPlace(member, old[name])
+			}
+			value[originKey] = old[originKey]
+		}
+	case []any:
+		old, _ := given.([]any)
+		for i := range min(len(value), len(old)) {
+			inPlace(value[i], old[i])
+		}
+	}
+	return value
+}
+
 // run fills in the derived parts of a vector, and returns its result.
 func (v *vector) run(t *testing.T) (string, error) {
 	f := mustDeclare(t, string(v.Declaration))
@@ -55,10 +75,17 @@ func (v *vector) run(t *testing.T) (string, error) {
 		return "", err
 	}
 	v.Frame, v.Decoded = hex.EncodeToString(frame), marshal(t, f.decode(frame))
-	if text, same, err := f.Write(0, f.encode(parse(t, v.Decoded)), 1<<20); !same || err != nil {
+	var given any
+	if f.plan.root.kind == kindDynamic {
+		given, _ = decodeDynamic(frame, true)
+	}
+	if text, same, err := f.Write(0, f.encode(inPlace(parse(t, v.Decoded), given)), 1<<20); !same || err != nil {
 		t.Errorf("the unchanged fields give %s, %v", text, err)
 	}
-	output := f.encode(parse(t, v.Changed))
+	if v.Copies {
+		given = nil
+	}
+	output := f.encode(inPlace(parse(t, v.Changed), given))
 	v.Output = hex.EncodeToString(output)
 	text, _, err := f.Write(0, output, 1<<20)
 	return string(text), err

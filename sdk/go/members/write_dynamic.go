@@ -104,6 +104,9 @@ func (w *writer) changeValue(n *node, p int32, made int) {
 	given := int(w.places[p].at)
 	switch tag := w.made[made]; {
 	case w.repeats(given, made):
+	case tag == tagObject && w.frame[given] == tagObject && w.originAt(made) < 0 && p != 0 && w.places[p].hides:
+		// It can be a copy of this object, a copy of another one, or meant to erase the members.
+		w.fail(n.errorf("it has undeclared members, so a new object cannot replace it; change it in place, or declare it whole"))
 	case tag == tagObject && w.frame[given] == tagObject && (w.originAt(made) < 0 || w.originAt(made) == p):
 		w.changeMembers(n, p, made)
 	case tag == tagArray && w.frame[given] == tagArray:
@@ -259,42 +262,5 @@ func (d *dynamicWriter) changeElement(_ *node, p int32, at int) {
 
 func (d *dynamicWriter) freshElement(n *node, at int) { (*writer)(d).freshValue(n, at) }
 
-func (d *dynamicWriter) digests(sums []uint64, n *node, frame []byte, at int) {
-	w := (*writer)(d)
-	if frame[at] != tagObject {
-		digest, _ := w.digestValue(frame, at)
-		sums[len(n.fields)] += digest
-		return
-	}
-	count, at := itemsOf(frame, at)
-	for next := 0; count > 0; count-- {
-		name, value := w.nameAt(frame, at), valueOf(frame, at)
-		digest, end := w.digestValue(frame, value)
-		column := len(sums) - 1
-		if frame[value] != tagFalse && frame[value] != tagTrue && n.field(name, &next) != nil {
-			column = next - 1
-		}
-		sums[column], at = sums[column]+mix(digest+digestOf(name)), end
-	}
-}
-
-// digestValue also returns the offset after the value.
-func (w *writer) digestValue(frame []byte, at int) (sum uint64, end int) {
-	tag := frame[at]
-	switch {
-	case tag == tagInt || tag == tagFloat || tag == tagText:
-		return mix(math.Float64bits(numberAt(frame[at:]))), scalarEnd(frame, at)
-	case tag < tagArray:
-		return digestOf(frame[at:scalarEnd(frame, at)]), scalarEnd(frame, at)
-	}
-	count, at := itemsOf(frame, at)
-	for range count {
-		var position, digest uint64 // the order of members does not matter
-		if position = sum; tag == tagObject {
-			position, at = digestOf(w.nameAt(frame, at)), valueOf(frame, at)
-		}
-		digest, at = w.digestValue(frame, at)
-		sum += mix(position + digest)
-	}
-	return mix(sum + uint64(tag)), at
-}
+// moved need not guess, because changeValue refuses a new object where its position would matter.
+func (d *dynamicWriter) moved(*node, int32, []item) bool { return false }

@@ -18,8 +18,8 @@ type arrayWriter interface {
 	// changeElement applies the element at an offset of the module's frame to place p.
 	changeElement(n *node, p int32, at int)
 	freshElement(n *node, at int)
-	// digests adds a digest of each field of an element to sums, at the index of the field. Booleans go to the last index.
-	digests(sums []uint64, n *node, frame []byte, at int)
+	// moved reports whether the first elements are evidently not those of the array in place p.
+	moved(n *node, p int32, items []item) bool
 }
 
 // writeItems changes the array in place p to w.items from an index on, which it pops. n describes the elements.
@@ -79,7 +79,7 @@ func (w *writer) identify(a arrayWriter, n *node, p int32, items []item) {
 	}
 	// A typed object cannot be compared with another one: its zeros could stand for missing members.
 	careful := w.places[p].hides || n.kind == kindObject
-	if anchored && (!careful || child == end && !w.moved(a, n, p, items)) {
+	if anchored && (!careful || child == end && !a.moved(n, p, items)) {
 		for k, child := 0, p+1; k < len(items) && child < end; k, child = k+1, w.places[child].next {
 			items[k].from = child
 		}
@@ -89,9 +89,10 @@ func (w *writer) identify(a arrayWriter, n *node, p int32, items []item) {
 	}
 }
 
-// moved reports whether the first elements are evidently not those of the array in place p: they differ although elements were
-// added, or the values of one of their fields were reordered. Booleans are no evidence of that.
-func (w *writer) moved(a arrayWriter, n *node, p int32, items []item) bool {
+// moved is true if the first elements differ although elements were added, or if the values of one of their fields were
+// reordered. Booleans are no evidence of that.
+func (t *typedWriter) moved(n *node, p int32, items []item) bool {
+	w := (*writer)(t)
 	if len(items) == 1 {
 		return false
 	}
@@ -109,11 +110,11 @@ func (w *writer) moved(a arrayWriter, n *node, p int32, items []item) bool {
 			continue
 		}
 		clear(row)
-		a.digests(row, n, w.frame, int(w.places[child].at))
+		t.digests(row, n, w.frame, int(w.places[child].at))
 		for i := range row {
 			row[i] = -row[i]
 		}
-		a.digests(row, n, w.made, int(items[k].at))
+		t.digests(row, n, w.made, int(items[k].at))
 		for i, difference := range row {
 			total[i] += difference
 			weighted[i] += difference * mix(uint64(k))

@@ -143,6 +143,7 @@ func (t *typedWriter) changeElement(_ *node, p int32, at int) {
 
 func (t *typedWriter) freshElement(n *node, at int) { (*writer)(t).fresh(n, at, false) }
 
+// digests adds a digest of each field of an element to sums, at the index of the field. Booleans go to the last index.
 func (t *typedWriter) digests(sums []uint64, n *node, frame []byte, at int) {
 	w := (*writer)(t)
 	if n.kind != kindObject || n.optional && le.Uint64(frame[at:]) == 0 {

@@ -109,7 +109,21 @@ static force_inline uint8_t *put_object(json_writer *w, uint8_t *at, JSObject *o
     return at;
 }
 
+/* lost_member throws if an array has a named member: the script took the array for an object, and its change would be lost.
+ * The members of a regular expression's match are not the script's. */
+static no_inline bool lost_member(JSContext *ctx, JSObject *array) {
+    if (find_own_property1(array, JS_ATOM_input) != NULL) return false;
+    for (int i = 1; i < array->shape->prop_count; i++) {
+        JSShapeProperty property = array->shape->prop[i];
+        if (property.atom == JS_ATOM_NULL || !(property.flags & JS_PROP_ENUMERABLE) || JS_AtomGetKind(ctx, property.atom) != JS_ATOM_KIND_STRING) continue;
+        JS_ThrowTypeErrorAtom(ctx, "the script set '%s' on an array; set it on the elements", property.atom);
+        return true;
+    }
+    return false;
+}
+
 static force_inline uint8_t *put_array(json_writer *w, uint8_t *at, JSObject *array) {
+    if (unlikely(array->shape->prop_count > 1) && lost_member(w->ctx, array)) return NULL;
     uint32_t count = array->u.array.count;
     at = put_tagged(w, at, FRAME_ARRAY, count, 4);
     for (uint32_t i = 0; at != NULL && i < count; i++)
