@@ -242,7 +242,7 @@ func TestRefusedScripts(t *testing.T) {
 	for script, want := range map[string]string{
 		"\nlet = ;":                            "SyntaxError: invalid syntax at my.py:2",
 		"\nimport numpy":                       "ModuleNotFoundError: No module named 'numpy' at <module> (my.py:2)",
-		"def transfrom(record, out): pass":     `no "def transform(record, out)"`,
+		"def translate(record, out): pass":     `no "def transform(record, out)"`,
 		"def transform(record): return record": `write "def transform(record, out)"`,
 		"def transform(record, out): yield 1":  "without async and yield, at my.py:1",
 		"def init(c): raise ValueError(c['a'])\ndef transform(record, out): pass": "ValueError: 5 at init (my.py:1)",
