@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs the missing tools that CI needs from Debian packages. Go must already be installed.
+# Installs the missing tools that CI needs from Debian packages. Go and Rust must already be installed.
 set -eu
 cd "$(dirname "$0")/.."
 # shellcheck source=sdk/toolchains.sh
@@ -13,15 +13,9 @@ for tool in make:make git:git gcc:build-essential curl:curl jq:jq openssl:openss
     command -v "${tool%:*}" >/dev/null || set -- "$@" "${tool#*:}"
 done
 python3 -c 'import ensurepip' 2>/dev/null || set -- "$@" python3-venv
-if ! { cargo clippy --version && rustfmt --version; } >/dev/null 2>&1; then
-    if command -v rustup >/dev/null; then
-        rustup component add clippy rustfmt
-    else
-        set -- "$@" cargo-web rust-web-clippy rustfmt-web
-    fi
-fi
 [ $# -eq 0 ] || debian "$@"
 # Tests use the WebAssembly compilers that they find, so these are installed before any test starts.
 toolchain_js
 toolchain_rust
+{ cargo clippy --version && rustfmt --version; } >/dev/null 2>&1 || rustup component add clippy rustfmt
 [ "$(node -p 'parseInt(process.versions.node)')" -ge 20 ] || fail "Node.js is too old; install version 20.19 or later"

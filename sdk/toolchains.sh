@@ -18,31 +18,31 @@ debian() {
         fail "apt-get cannot install $*: see above, install them by hand, and try again"
 }
 
-# links CLANG: whether it compiles and links WebAssembly. The linker is a package of its own.
+# links CLANG: whether it compiles C23 and links WebAssembly. The linker is a package of its own.
 links() {
     command -v "$1" >/dev/null &&
-        echo 'int one(void) { return 1; }' | "$1" --target=wasm32-unknown-unknown -nostdlib -Wl,--no-entry -x c -o /dev/null - 2>/dev/null
+        echo 'int one(void) { return 1; }' | "$1" --target=wasm32-unknown-unknown -std=c23 -nostdlib -Wl,--no-entry -x c -o /dev/null - 2>/dev/null
 }
 
 # toolchain_c sets CLANG.
 toolchain_c() {
     if [ -n "${CLANG:-}" ]; then
-        links "$CLANG" || fail "CLANG=$CLANG does not compile and link WebAssembly"
+        links "$CLANG" || fail "CLANG=$CLANG does not compile C23 and link WebAssembly"
         return
     fi
-    for CLANG in clang-19 clang; do
+    for CLANG in clang-22 clang; do
         if links "$CLANG"; then return; fi
     done
-    debian clang-19 lld-19
-    CLANG=clang-19
-    links "$CLANG" || fail "clang-19 does not link WebAssembly although it is installed"
+    debian clang-22 lld-22
+    CLANG=clang-22
+    links "$CLANG" || fail "clang-22 does not link WebAssembly although it is installed"
 }
 
 # toolchain_js is for the engine that runs scripts: C with a library, and Rust for its hash functions.
 toolchain_js() {
     toolchain_c
-    if ! [ -e /usr/lib/wasm32-wasi/libc.a ] || ! [ -e /usr/lib/llvm-19/lib/clang/19/lib/wasi/libclang_rt.builtins-wasm32.a ]; then
-        debian wasi-libc libclang-rt-19-dev-wasm32
+    if ! [ -e /usr/lib/wasm32-wasi/libc.a ] || ! [ -e /usr/lib/llvm-22/lib/clang/22/lib/wasi/libclang_rt.builtins-wasm32.a ]; then
+        debian wasi-libc libclang-rt-22-dev-wasm32
     fi
     toolchain_rust # cargo also fetches the sources of QuickJS
     toolchain_ts # npm fetches core-js
@@ -53,24 +53,22 @@ toolchain_ts() {
     command -v npm >/dev/null || debian nodejs npm
 }
 
-# has_target TARGET: whether Rust's standard library for a target is there, or rustup can add it.
-has_target() {
-    [ -d "$(rustc --print target-libdir --target "$1" 2>/dev/null)" ] || { command -v rustup >/dev/null && rustup target add "$1"; }
+# rust_target TARGET: has rustup add Rust's standard library for a target, unless it is there.
+rust_target() {
+    [ -d "$(rustc --print target-libdir --target "$1" 2>/dev/null)" ] || rustup target add "$1" ||
+        fail "Rust lacks the target $1: install it with rustup, and try again"
 }
 
 # toolchain_rust_wasi is toolchain_rust with the target of new projects.
 toolchain_rust_wasi() {
     toolchain_rust
-    has_target wasm32-wasip1 || fail "Rust lacks the target wasm32-wasip1: install it with rustup, and try again"
+    rust_target wasm32-wasip1
 }
 
-# toolchain_rust sets CARGO. Where rustup cannot fetch the standard library for guests, Debian's compiler builds it from
-# source: it is installed beside rustup's, which stays what the path finds.
+# toolchain_rust sets CARGO. It does not install Rust itself, because Debian's is too old.
 toolchain_rust() {
     CARGO=${CARGO:-cargo}
-    if has_target wasm32-unknown-unknown; then return; fi
-    debian cargo-web rustc-web rust-web-src lld-19
-    CARGO=/usr/bin/cargo
-    export RUSTC=/usr/bin/rustc RUSTC_BOOTSTRAP=1 CARGO_UNSTABLE_BUILD_STD=std,panic_abort
-    export CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_LINKER=wasm-ld-19
+    [ "$(rustc --version | cut -d. -f2)" -ge 100 ] 2>/dev/null ||
+        fail "Rust 1.100 or later is required: get it from https://rustup.rs or with rustup update, and try again"
+    rust_target wasm32-unknown-unknown
 }
