@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs the missing tools that CI needs from Debian packages. Go and Rust must already be installed.
+# Installs the missing tools that CI needs from Debian packages. Go, Rust and Node.js must already be installed.
 set -eu
 cd "$(dirname "$0")/.."
 # shellcheck source=sdk/toolchains.sh
@@ -9,7 +9,7 @@ PATH=$PATH:/usr/sbin
 command -v go >/dev/null || fail "go is not on the PATH; install the version that go.mod names"
 set --
 for tool in make:make git:git gcc:build-essential curl:curl jq:jq openssl:openssl shellcheck:shellcheck \
-    kcat:kcat nginx:nginx npm:npm javac:default-jdk-headless mvn:maven chromium-headless-shell:chromium-headless-shell; do
+    kcat:kcat nginx:nginx javac:default-jdk-headless mvn:maven chromium-headless-shell:chromium-headless-shell; do
     command -v "${tool%:*}" >/dev/null || set -- "$@" "${tool#*:}"
 done
 python3 -c 'import ensurepip' 2>/dev/null || set -- "$@" python3-venv
@@ -18,4 +18,3 @@ python3 -c 'import ensurepip' 2>/dev/null || set -- "$@" python3-venv
 toolchain_js
 toolchain_rust
 { cargo clippy --version && rustfmt --version; } >/dev/null 2>&1 || rustup component add clippy rustfmt
-[ "$(node -p 'parseInt(process.versions.node)')" -ge 20 ] || fail "Node.js is too old; install version 20.19 or later"

@@ -74,7 +74,7 @@ var languages = map[string]language{
 			"assemblyscript/state.ts": "assembly/state.ts", "assemblyscript/table.ts": "assembly/table.ts",
 			"assemblyscript/wasmill_v1.ts": "assembly/wasmill_v1.ts",
 		},
-		"assembly/index.ts", "runs tests/transform.test.js in Node.js, and the cases in the module", "Node.js 20 or newer with npm, which installs the AssemblyScript compiler", "router",
+		"assembly/index.ts", "runs tests/transform.test.js in Node.js, and the cases in the module", "Node.js 26 or newer with npm, which installs the AssemblyScript compiler", "router",
 	},
 	"typescript": {
 		map[string]string{"js/wasmill.d.ts": "wasmill.d.ts"},

@@ -48,9 +48,11 @@ toolchain_js() {
     toolchain_ts # npm fetches core-js
 }
 
-# toolchain_ts only looks for npm, which installs the AssemblyScript compiler for each project.
+# toolchain_ts only checks Node.js, because Debian's is too old. npm installs the AssemblyScript compiler for each project.
 toolchain_ts() {
-    command -v npm >/dev/null || debian nodejs npm
+    if ! [ "$(node -p 'parseInt(process.versions.node)')" -ge 26 ] 2>/dev/null || ! command -v npm >/dev/null; then
+        fail "Node.js 26 or later is required, with npm: get it from https://nodejs.org, and try again"
+    fi
 }
 
 # rust_target TARGET: has rustup add Rust's standard library for a target, unless it is there.

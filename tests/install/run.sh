@@ -146,8 +146,8 @@ new_node_project() {
 # Compiling the program also checks the type declarations of the installed package.
 verify_node_project() {
     cp "$programs/main.ts" .
-    npm install --ignore-scripts --save-dev typescript@5.9.3 @types/node@20.19.43
-    node_modules/.bin/tsc --strict --module nodenext --target es2022 main.ts
+    npm install --ignore-scripts --save-dev typescript@7.1.2 @types/node@26.6.13
+    node_modules/.bin/tsc --strict --module nodenext --target es2025 --types node main.ts
     verify node main.js
 }
 
