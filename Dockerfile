@@ -1,6 +1,6 @@
 # An image with the broker, CA certificates and license notices. See docs/deployment.md.
 # cmd/internal/dist supplies the files, and reads the last stage to build the same image without a container engine.
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

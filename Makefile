@@ -19,10 +19,10 @@ export GOFLAGS     := $(filter-out $(COMPILE_FLAGS),$(shell $(GO) env GOFLAGS)) 
 RACE_ENV := CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) -tags=pebblegozstd'
 
 # Tools, pinned. Each lies under its version, so that a new pin is a new file.
-GOLANGCI_VERSION  := v2.15.0
+GOLANGCI_VERSION  := v2.16.0
 GOTESTSUM_VERSION := v1.13.0
-BENCHSTAT_VERSION := v0.0.0-20260908200009-22c9c6c9d4da
-VULN_VERSION      := v1.9.0
+BENCHSTAT_VERSION := v0.0.0-20260929162123-406019bb8b68
+VULN_VERSION      := v1.11.0
 GREMLINS_VERSION  := v0.6.0
 GOLANGCI  := $(TOOLS)/golangci-lint-$(GOLANGCI_VERSION)/golangci-lint
 GOTESTSUM := $(TOOLS)/gotestsum-$(GOTESTSUM_VERSION)/gotestsum

@@ -53,7 +53,7 @@ var languages = map[string]language{
 			"go": "wasmill-sdk", "go/wasmilltest": "wasmill-sdk/wasmilltest", "go/jsonscan": "wasmill-sdk/jsonscan",
 			"go/timezone": "wasmill-sdk/timezone", "go/members": "wasmill-sdk/members",
 		},
-		"main.go", "runs main_test.go natively, and the cases in the module", "Go 1.24 or newer", "typed",
+		"main.go", "runs main_test.go natively, and the cases in the module", "Go 1.27 or newer", "typed",
 	},
 	"c": {
 		map[string]string{"c/wasmill.h": "wasmill.h", "c/wasmill_json.h": "wasmill_json.h", "c/wasmill_test.h": "wasmill_test.h",

@@ -1,8 +1,8 @@
 module github.com/wasmill/wasmill/tests/oidcprovider
 
-go 1.26.0
+go 1.27.0
 
-require github.com/zitadel/oidc/v3 v3.55.1
+require github.com/zitadel/oidc/v3 v3.57.1
 
 require (
 	github.com/bmatcuk/doublestar/v4 v4.10.7 // indirect
@@ -22,5 +22,5 @@ require (
 	go.opentelemetry.io/otel/metric v1.46.0 // indirect
 	go.opentelemetry.io/otel/trace v1.46.0 // indirect
 	golang.org/x/oauth2 v0.38.0 // indirect
-	golang.org/x/text v0.44.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
 )
