@@ -7,7 +7,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 root=$PWD
-ruff_version=0.17.8
+ruff_version=0.17.9
 status=0
 
 # files PATTERN... prints the matching files that are not exempt, including untracked files.

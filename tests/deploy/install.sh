@@ -6,7 +6,7 @@ dir=${1:?usage: install.sh DIR}
 schemas=kubernetes-validate==1.37.0
 [ "$(cat "$dir/installed" 2>/dev/null)" != "$schemas" ] || exit 0
 
-python3 -m venv --clear "$dir"
+"python$(cat "$(dirname "$0")/../../.python-version")" -m venv --clear "$dir"
 cd "$dir"
 bin/pip install --quiet --disable-pip-version-check "$schemas"
 if ! { command -v prometheus && command -v promtool; } >/dev/null; then

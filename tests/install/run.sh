@@ -116,7 +116,7 @@ test_go() {
 }
 
 new_virtualenv() {
-    python3 -m venv .venv
+    "python$(cat "$root/.python-version")" -m venv .venv
     export PATH="$PWD/.venv/bin:$PATH" PIP_QUIET=1 PIP_DISABLE_PIP_VERSION_CHECK=1
 }
 

@@ -8,6 +8,7 @@ tools=$(cd "$1" && pwd)
 cd "$(dirname "$0")/../.."
 # shellcheck source=sdk/toolchains.sh
 . sdk/toolchains.sh
+python=python$(cat .python-version)
 cd tests/kafka/testdata
 
 # install NAME FUNCTION PINS calls the function to fill $tools/NAME, unless it was filled from the same pins.
@@ -21,7 +22,7 @@ install() {
 
 jars() {
     mvn --batch-mode --quiet --global-settings settings.xml --file "$1" \
-        dependency:copy-dependencies -DoutputDirectory="$2"
+        validate dependency:copy-dependencies -DoutputDirectory="$2"
 }
 
 # Connect expects each plugin in a subdirectory.
@@ -30,7 +31,7 @@ plugin() {
 }
 
 wheels() {
-    python3 -m venv "$2"
+    "$python" -m venv "$2"
     "$2/bin/pip" --quiet --disable-pip-version-check install --requirement "$1"
 }
 
@@ -49,6 +50,6 @@ install connect jars connect/pom.xml
 install debezium plugin debezium/pom.xml
 install python-old wheels python/requirements-old.txt
 install kafkajs packages kafkajs/package.json
-javac -proc:none -cp "$tools/java/*" -d "$tools/classes" java/*.java
+javac --release 25 -proc:none -cp "$tools/java/*" -d "$tools/classes" java/*.java
 go -C sarama build -o "$tools/sarama" .
 go -C kafkago build -o "$tools/kafkago" .

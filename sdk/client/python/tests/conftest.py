@@ -1,7 +1,5 @@
 """A real broker for each test that wants one. WASMILL names its binary."""
 
-from __future__ import annotations
-
 import os
 import socket
 import subprocess

@@ -1,12 +1,10 @@
 """The protocol between the conformance suite and its drivers, which tests/clients/driver_test.go defines."""
 
-from __future__ import annotations
-
 import base64
 import json
 import sys
 from collections.abc import Callable, Generator
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Any
 
 import wasmill
@@ -32,7 +30,7 @@ def client_options(job: Json, result: Json) -> Json:
     return options | {"timeout": job["timeout_ms"] / 1000, "retry_for": 0 if job["no_retry"] else 60}
 
 
-def security_calls(security: wasmill.Security | wasmill.AsyncSecurity, outcomes: list[str]) -> Generator[Any, Any, None]:
+def security_calls(security: wasmill.Security | wasmill.AsyncSecurity, outcomes: list[str]) -> Generator[Any, Any]:
     """The op "security". It yields the result of each call, which the asynchronous driver awaits and sends back."""
     acl = {"principal": "User:u", "operation": "read", "resource_type": "topic", "name": "t"}
     yield security.set_user("u", "correct horse battery")
@@ -74,7 +72,7 @@ def send_arguments(record: Json) -> Json:
         "value": _datum(record["value"]),
         "key": _datum(record["key"]),
         "headers": {name: _datum(value) for name, value in record.get("headers", {}).items()},
-        "timestamp": ms and datetime.fromtimestamp(ms / 1000, timezone.utc),
+        "timestamp": ms and datetime.fromtimestamp(ms / 1000, UTC),
         "partition": record.get("partition"),
     }
 

@@ -1,12 +1,10 @@
 """Reading a backlog as record batches."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys
 from collections.abc import Iterator, Mapping
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
@@ -41,7 +39,7 @@ def responses(monkeypatch: pytest.MonkeyPatch) -> Responses:
 @pytest.mark.parametrize("timestamps", ["CreateTime", "LogAppendTime"])
 def test_batches_match_json(client: wasmill.Client, responses: Responses, timestamps: str) -> None:
     client.create_topic("t", partitions=2, config={"message.timestamp.type": timestamps, "retention.ms": "-1"})
-    epoch = datetime(1970, 1, 1, tzinfo=timezone.utc)
+    epoch = datetime(1970, 1, 1, tzinfo=UTC)
     values = [None, b"", b"\xff\x00", "é" * 9000]
     for _ in range(3):
         with client.producer("t") as producer:

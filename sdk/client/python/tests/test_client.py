@@ -1,7 +1,5 @@
 """Behavior that is specific to Python. The scenarios that all clients share are in tests/clients."""
 
-from __future__ import annotations
-
 import asyncio
 import concurrent.futures
 import dataclasses

@@ -1,7 +1,5 @@
 """Pushing modules and setting pipelines."""
 
-from __future__ import annotations
-
 import urllib.request
 
 import pytest
@@ -38,3 +36,14 @@ def test_a_pushed_module_transforms_records(broker: Broker) -> None:
             transforms.push_module("broken", b"\0asm")
         with pytest.raises(TypeError, match="set language"):
             transforms.push_module("script", SHOUT)
+
+
+def test_a_pushed_python_script_transforms_records(broker: Broker) -> None:
+    script = "def transform(record, out):\n    out.keep_value(record.json().upper() + 'é')\n"
+    with wasmill.Client(broker.url, timeout=600) as client:
+        client.create_topic("t")
+        transforms = client.transforms()
+        transforms.push_module("shout", script, language="python")
+        transforms.set_pipeline("t", [{"module": "shout"}])
+        client.produce("t", ['"a"'])
+        assert [r.text for r in client.consume("t")] == ["Aé"]

@@ -1,12 +1,16 @@
 """Drives kafka-python 2.0 and 3.0. clients_test.go describes the commands."""
 
+import builtins
 import json
 import logging
 import sys
 import threading
 
-from kafka import KafkaConsumer, KafkaProducer, TopicPartition
-from kafka.errors import KafkaConnectionError
+# kafka-python 2.0 imports range from this module, through an import hook that Python no longer calls.
+sys.modules["kafka.vendor.six.moves"] = builtins
+
+from kafka import KafkaConsumer, KafkaProducer, TopicPartition  # noqa: E402
+from kafka.errors import KafkaConnectionError  # noqa: E402
 
 
 def produce(servers: str, topic: str, transactional_id: str) -> None:

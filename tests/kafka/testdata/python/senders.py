@@ -8,7 +8,7 @@ import hmac
 import sys
 import time
 import uuid
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from urllib.parse import urlencode
 from xml.etree.ElementTree import canonicalize
 
@@ -84,7 +84,7 @@ def twilio() -> None:
 
 
 def standard() -> None:
-    now = datetime.now(timezone.utc)
+    now = datetime.now(UTC)
     signature = Webhook(SECRET).sign("msg_1", now, EVENT)
     headers = {"webhook-id": "msg_1", "webhook-timestamp": str(int(now.timestamp())), "webhook-signature": signature}
     deliver_twice("standard", EVENT, headers)

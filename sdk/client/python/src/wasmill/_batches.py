@@ -1,12 +1,10 @@
 """Decoding of binary fetch responses (docs/http-api.md, "Multiple partitions"; docs/formats/record-batch.md)."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import struct
 from collections.abc import Iterator, Mapping
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from typing import Any, NamedTuple
 
 import google_crc32c
@@ -17,7 +15,7 @@ _PREFIX = struct.Struct(">qi5xI")  # base offset, length and checksum
 _HEADER = struct.Struct(">H4xqq14xi")  # attributes, base timestamp, max timestamp and record count
 _LENGTH_END = 12
 _CODEC, _LOG_APPEND_TIME, _CONTROL = 0x07, 0x08, 0x20
-_EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 class _Batch(NamedTuple):
@@ -50,7 +48,7 @@ def decode_fetch(
                     return None
                 if not attributes & _CONTROL:
                     batches.append(_Batch(p["partition"], base_offset, data))
-    except (ValueError, LookupError, TypeError, struct.error):
+    except ValueError, LookupError, TypeError, struct.error:
         return None
     records = itertools.chain.from_iterable(_decode_batch(topic, b, offsets[b.partition]) for b in batches)
     return (partitions, records) if at == len(body) else None

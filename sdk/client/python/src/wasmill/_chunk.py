@@ -1,7 +1,5 @@
 """Consecutive records of a producer, and the futures of their outcomes."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from concurrent.futures import Future, InvalidStateError
@@ -40,7 +38,7 @@ def _resolve(future: Written, outcome: Outcome) -> None:
             future.exception()  # no warning for those who look at flush alone
         else:
             future.set_result(outcome)
-    except (InvalidStateError, asyncio.InvalidStateError):  # the caller cancelled the future
+    except InvalidStateError, asyncio.InvalidStateError:  # the caller cancelled the future
         pass
 
 

@@ -1,7 +1,5 @@
 """Links, sinks and sources (docs/links.md, docs/sinks.md, docs/sources.md)."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import AsyncIterator, Mapping, Sequence
 from typing import Any

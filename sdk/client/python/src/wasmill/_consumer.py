@@ -1,15 +1,11 @@
 """Reading a topic or view from a position on."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
-from typing import Any, TypeVar
+from typing import Any
 
 from ._reader import Page, TopicReader, next_position
 from ._records import Record
 from ._transport import Transport
-
-T = TypeVar("T")
 
 
 class AsyncConsumer:
@@ -88,7 +84,7 @@ class AsyncConsumer:
         page = await self._read(self._reader.read)
         return None if self._ended(page.partitions) else page
 
-    async def _read(self, read: Callable[[str], Awaitable[T]]) -> T:
+    async def _read[T](self, read: Callable[[str], Awaitable[T]]) -> T:
         while True:
             if await self._reader.topic_was_recreated():
                 self.seek("earliest")

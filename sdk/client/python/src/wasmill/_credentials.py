@@ -1,7 +1,5 @@
 """The Authorization header and the TLS settings of a client."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import inspect

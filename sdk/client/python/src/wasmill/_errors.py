@@ -1,7 +1,5 @@
 """What can go wrong, by the broker's own table of codes (docs/errors.md)."""
 
-from __future__ import annotations
-
 import logging
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Reading topics as a member of a consumer group (docs/consuming.md)."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import time

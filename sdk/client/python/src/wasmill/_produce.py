@@ -1,7 +1,5 @@
 """One produce request, repeated until every record of it is written or refused."""
 
-from __future__ import annotations
-
 import json
 import uuid
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Writing records one by one, in batches."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Mapping

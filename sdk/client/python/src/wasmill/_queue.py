@@ -1,7 +1,5 @@
 """Work queues (docs/consuming.md)."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Iterable

@@ -1,7 +1,5 @@
 """Fetching all partitions of a topic or view from a position."""
 
-from __future__ import annotations
-
 import functools
 import json
 import re

@@ -1,7 +1,5 @@
 """Records, and their JSON (docs/http-api.md, "Produce" and "Fetch")."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import functools
@@ -120,7 +118,7 @@ def _bytes(fetched: dict[str, Any], name: str) -> bytes | None:
 def _time(value: str | int | None) -> datetime | None:
     if isinstance(value, str):
         with contextlib.suppress(ValueError):
-            return datetime.fromisoformat(value.replace("Z", "+00:00"))
+            return datetime.fromisoformat(value)
     return None  # none, or a year that datetime does not know
 
 

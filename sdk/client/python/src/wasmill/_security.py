@@ -1,7 +1,5 @@
 """Users, tokens, ACLs, quotas and secrets (docs/auth.md)."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from typing import Any

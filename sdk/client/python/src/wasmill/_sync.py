@@ -1,7 +1,5 @@
 """The client for threads: an AsyncClient in an event loop of its own."""
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import contextlib
@@ -14,7 +12,7 @@ from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Se
 from concurrent.futures import Future
 from datetime import datetime
 from types import TracebackType
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 from ._aio import AsyncClient
 from ._chunk import MAX_RECORDS, Chunk, LazyFuture
@@ -29,9 +27,6 @@ from ._records import Place, Record, Value, encode
 from ._security import AsyncSecurity
 from ._transaction import AsyncTransactionalProducer, Transaction
 from ._transforms import AsyncTransforms
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 _CLEANUP_TIMEOUT = 1.0  # seconds for an interrupted call to clean up, such as to release queue records
 _CLOSED = "the client is closed or belongs to the parent process; create a new client"
@@ -53,7 +48,7 @@ class _Loop:
         """False after stop, and in a forked process, which does not inherit the thread."""
         return not self._stopped and self._pid == os.getpid()
 
-    def run(self, work: Coroutine[Any, Any, T]) -> T:
+    def run[T](self, work: Coroutine[Any, Any, T]) -> T:
         """Waits for what work returns. If that is interrupted, so is the work."""
         ended = threading.Event()
 
@@ -74,7 +69,7 @@ class _Loop:
             if future.cancel():
                 ended.wait(_CLEANUP_TIMEOUT)
 
-    def blocking(self, method: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, T]:
+    def blocking[**P, T](self, method: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, T]:
         """A function with the signature and documentation of a coroutine function, which waits for its result."""
 
         @functools.wraps(method)

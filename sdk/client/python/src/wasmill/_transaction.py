@@ -1,7 +1,5 @@
 """Records for several topics, and offsets of a group, that take effect together (docs/producing.md)."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping

@@ -1,14 +1,12 @@
 """Modules and write pipelines (docs/transform-reference.md)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal
 
 from ._connectors import Json, JsonList
 from ._transport import NO_CONTENT, Transport, segment
 
-_CONTENT_TYPES = {"wasm": "application/wasm", "javascript": "text/javascript"}
+_CONTENT_TYPES = {"wasm": "application/wasm", "javascript": "text/javascript", "python": "text/x-python"}
 
 
 def _module_path(name: str, version: int | None = None) -> str:
@@ -30,8 +28,10 @@ class AsyncTransforms:
     def __init__(self, transport: Transport):
         self._transport = transport
 
-    async def push_module(self, name: str, code: bytes | str, *, language: Literal["wasm", "javascript"] = "wasm") -> Json:
-        """Uploads a compiled module, or a script without imports. Code that equals the latest version adds no version."""
+    async def push_module(
+        self, name: str, code: bytes | str, *, language: Literal["wasm", "javascript", "python"] = "wasm"
+    ) -> Json:
+        """Uploads a compiled module, or a script of one file. Code that equals the latest version adds no version."""
         if language not in _CONTENT_TYPES:
             raise ValueError(f"language must be one of {', '.join(_CONTENT_TYPES)}, not {language!r}")
         if language == "wasm" and isinstance(code, str):

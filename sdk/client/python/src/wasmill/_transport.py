@@ -1,7 +1,5 @@
 """Calls to the broker, repeated where that helps and does no harm."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import json
@@ -9,7 +7,7 @@ import random
 import re
 import time
 from collections.abc import Awaitable, Callable, Mapping
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 from urllib.parse import quote, unquote, urljoin, urlsplit
 
 import aiohttp
@@ -18,8 +16,6 @@ import orjson
 from ._credentials import Authorization, CredentialOptions, Credentials
 from ._errors import WasmillError
 from ._watchdog import Watchdog
-
-T = TypeVar("T")
 
 FIRST_PAUSE, LAST_PAUSE = 0.05, 2.0  # seconds between two attempts, at most
 HUNG_AFTER = 0.5  # seconds that a response must be overdue for a cancelled call to count against its server
@@ -140,7 +136,7 @@ class Transport:
             await self._session.close()
             self._session = None
 
-    async def retrying(self, attempt: Callable[[], Awaitable[T]], repeatable: bool = True) -> T:
+    async def retrying[T](self, attempt: Callable[[], Awaitable[T]], repeatable: bool = True) -> T:
         """Retries for `retry_for` seconds, and beyond that until every address has been tried once.
 
         An attempt that is not `repeatable` is retried only if the broker did not execute it.
@@ -223,7 +219,7 @@ class Transport:
             response, raw = await exchange
             self._tls_refused.discard(server)
             return Response(_parse(response.status, response.headers, raw, expect, auth), response.headers)
-        except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as e:
+        except (aiohttp.ClientError, OSError) as e:
             self._leave(server)
             # The repr of a ClientResponseError can include the request's headers.
             cause = None if isinstance(e, aiohttp.ClientResponseError) else e

@@ -1,15 +1,11 @@
 """Tells a slow call from a broker that is frozen or cut off from its cluster, long before the call times out."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 import aiohttp
-
-T = TypeVar("T")
 
 PROBE_AFTER, PROBE_EVERY = 0.75, 2.0  # seconds until the first probe during a call, and between later ones
 PROBE_TIMEOUT = 4.0  # seconds that a broker may ignore a probe
@@ -23,7 +19,7 @@ class Watchdog:
         self._probe: asyncio.Task[bool] | None = None
         self._probed = self._responded = float("-inf")
 
-    async def watch(self, session: aiohttp.ClientSession, exchange: Coroutine[Any, Any, T]) -> T:
+    async def watch[T](self, session: aiohttp.ClientSession, exchange: Coroutine[Any, Any, T]) -> T:
         """The result of `exchange`. Cancels it and raises a timeout if the broker is frozen."""
         call, pause = asyncio.ensure_future(exchange), PROBE_AFTER
         try:
@@ -31,7 +27,7 @@ class Watchdog:
                 probe, pause = self._shared_probe(session), PROBE_EVERY
                 await asyncio.wait([call, probe], return_when=asyncio.FIRST_COMPLETED)
                 if not call.done() and not probe.cancelled() and probe.result():
-                    raise asyncio.TimeoutError("the broker has stopped responding, also to /readyz")
+                    raise TimeoutError("the broker has stopped responding, also to /readyz")
             result = call.result()
             self._responded = time.monotonic()
             return result
@@ -57,10 +53,10 @@ class Watchdog:
                 await response.read()
                 if response.status == 503:
                     self._leave()
-        except asyncio.TimeoutError:
+        except TimeoutError:
             # A probe that overran its timeout shows that this event loop was blocked, not the broker.
             return self._responded < start and time.monotonic() - start < PROBE_TIMEOUT + 0.5
-        except (aiohttp.ClientError, OSError):
+        except aiohttp.ClientError, OSError:
             pass  # the call has its own connection and its own error
         finally:
             self._probed = time.monotonic()
