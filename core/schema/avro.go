@@ -142,6 +142,7 @@ func (b *avroBuilder) build(n *avro.SchemaNode, namespace string) *avroType {
 		}
 		return b.lookup(fullName(n.Type, namespace))
 	}
+	n = asWritten(*n)
 	b.identity = fmt.Appendf(b.identity, "\n%q %d %d %q %q %q %#v",
 		n.LogicalType, n.Precision, n.Scale, n.Aliases, n.Doc, n.EnumDefault, n.Props)
 	t, name := new(avroType), ""

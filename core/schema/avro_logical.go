@@ -3,6 +3,7 @@ package schema
 import (
 	"cmp"
 	"encoding/binary"
+	"maps"
 	"regexp"
 	"strconv"
 	"strings"
@@ -104,4 +105,23 @@ func (t *avroType) timeOf(v jsondoc.Value) (n int64, ok bool) {
 		return 0, false
 	}
 	return n, at.Nanosecond()%int(unit) == 0 && (t.kind == avroLong || int64(int32(n)) == n)
+}
+
+// asWritten gives a node the form on which stored fingerprints depend. Its logical type is only one that the type itself
+// declares, as in Avro's Java library, and its properties do not repeat that.
+func asWritten(n avro.SchemaNode) *avro.SchemaNode {
+	if n.Props["logicalType"] != n.LogicalType {
+		n.LogicalType, n.Precision, n.Scale = "", 0, 0
+		return &n
+	}
+	n.Props = maps.Clone(n.Props)
+	delete(n.Props, "logicalType")
+	if n.Precision > 0 {
+		delete(n.Props, "precision")
+		delete(n.Props, "scale")
+	}
+	if len(n.Props) == 0 {
+		n.Props = nil
+	}
+	return &n
 }
