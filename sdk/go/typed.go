@@ -14,10 +14,11 @@ func Each[T any](handle func(fields *T, out *Output)) { Register(Typed(handle)) 
 // A field has the name in its json tag, or else its own name in any case. It can be a boolean, number, string, []byte, Decimal,
 // json.Number, time.Time, struct, slice, map with string keys or pointer, or have methods that marshal it as JSON or text.
 //
-// A missing or null field is the zero value, and stays missing or null unless the handler changes it. A pointer set to nil writes
-// null. With omitempty or omitzero, a change to the zero value removes the field. The tag wasmill takes these options:
+// A missing or null field is the zero value. A struct that the handler leaves unchanged keeps its bytes. One that it changes
+// also gets its missing booleans, numbers and strings, as with encoding/json, except those with omitempty or omitzero. With
+// these options, a change to the zero value removes the field. A pointer set to nil writes null. The tag wasmill takes:
 //
-//	always           write the field even if it is missing and zero
+//	always           write a zero even if the field is null, or if nothing else changes
 //	required         fail a record in which it is missing or null
 //	s, ms, us, ns    the unit of a time.Time that is a number
 //
@@ -47,7 +48,8 @@ type declared struct {
 type Decimal string
 
 // Origin tells the broker which element of an array a struct came from. Embed it in the element's type if the handler
-// reorders or removes elements, so that their undeclared members move with them. A new element has the zero value.
+// reorders or removes elements, or changes all their fields, so that their undeclared members stay with them. A new element
+// has the zero value.
 type Origin struct{ id uint64 } //nolint:unused // frames are copied into it by offset
 
 // Record returns the record that the handler was called for. Value is not available in a typed transform.

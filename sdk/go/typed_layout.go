@@ -241,6 +241,9 @@ func (l *layout) addPresent(t reflect.Type, at int, f field) string {
 	if f.unit != "" && s.inner == nil {
 		rest = `,"unit":"` + f.unit + `"`
 	}
+	if s.kind != stepJSON && s.kind != stepText && (kind <= reflect.Float64 || name == "string") {
+		rest += `,"fill":true`
+	}
 	l.add(s, size)
 	return `"type":"` + name + `"` + rest
 }

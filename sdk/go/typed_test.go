@@ -44,14 +44,33 @@ func TestMissingAndZeroFields(t *testing.T) {
 	}
 	nothing := func(*fields) {}
 	expect(t, `{"always":false,"omitted":"","null":null}`, nothing, "kept")
-	expect(t, `{}`, nothing, `{"always":false}`)
+	expect(t, `{"plain":0}`, nothing, `{"plain":0,"always":false}`)
 	expect(t, `{"plain":1,"omitted":"x","null":2,"gone":"","always":true}`, func(f *fields) { *f = fields{} }, `{"plain":0,"null":null,"always":false}`)
-	expect(t, `{"always":null}`, func(f *fields) { f.Null, f.Omitted = new(int), "x" }, `{"always":false,"omitted":"x","null":0}`)
+	expect(t, `{"always":null}`, func(f *fields) { f.Null, f.Omitted = new(int), "x" }, `{"always":false,"plain":0,"omitted":"x","null":0}`)
 	expect(t, `{"plain":"1"}`, nothing, `field "plain": expected an integer, found a string`)
 	expect(t, `{}`, func(*struct {
 		ID int `wasmill:"required"`
 	}) {
 	}, `field "ID": it is required, but missing`)
+}
+
+func TestChangedStructsGetTheirMissingFields(t *testing.T) {
+	type order struct {
+		Customer struct {
+			Email string
+			Known bool `json:"known"`
+		} `json:"customer"`
+		Items []struct{ Price, Quantity float64 } `json:"items"`
+		Total float64                             `json:"total"`
+		Note  string                              `json:"note,omitempty"`
+		Exact wasmill.Decimal
+		IP    netip.Addr
+	}
+	mask := func(o *order) { o.Customer.Email = "***" }
+	expect(t, `{"customer":{"email":"a"},"items":[{"price":1}]}`, func(*order) {}, "kept")
+	expect(t, `{"customer":{"email":"a"},"items":[{"price":1}]}`, mask, `{"customer":{"email":"***","known":false},"items":[{"price":1}],"total":0}`)
+	expect(t, `{}`, mask, `{"customer":{"Email":"***","known":false},"total":0}`)
+	expect(t, `{"total":null}`, func(o *order) { o.Note = "x" }, `{"total":null,"note":"x"}`)
 }
 
 func TestTimesDecimalsAndMarshalers(t *testing.T) {
@@ -98,6 +117,37 @@ func TestElementsKeepTheirUndeclaredMembers(t *testing.T) {
 	expect(t, value, func(f *plain) { f.Items[2].N++ }, strings.Replace(value, "3", "4", 1))
 	expect(t, value, func(f *plain) { slices.Reverse(f.Items) }, "without their origin")
 	expect(t, value, func(f *plain) { f.Items = f.Items[1:] }, "without their origin")
+	expect(t, value, func(f *plain) {
+		slices.Reverse(f.Items)
+		for i := range f.Items {
+			f.Items[i].N *= 10
+		}
+	}, "without their origin")
+	expect(t, value, func(f *plain) { clear(f.Items) }, `{"items":[{"n":0,"sku":"b"},{"n":0,"sku":"a","q":0},{"n":0,"sku":"c"}]}`)
+}
+
+func TestElementsChangeInPlace(t *testing.T) {
+	type fields struct {
+		Orders []struct {
+			Items []struct{ Price, Quantity float64 }
+		}
+	}
+	const value = `{"orders":[{"id":1,"items":[{"price":1,"quantity":1,"sku":"a"},{"price":2,"quantity":1}]},{"id":2,"items":[{"price":3,"quantity":2}]}]}`
+	raise := func(f *fields) {
+		for _, order := range f.Orders {
+			for i := range order.Items {
+				order.Items[i].Price += 0.5
+			}
+		}
+	}
+	expect(t, value, raise, strings.ReplaceAll(value, `,"quantity"`, `.5,"quantity"`))
+	expect(t, value, func(f *fields) { raise(f); slices.Reverse(f.Orders) }, "without their origin")
+}
+
+func TestMovedNumbersKeepTheirDigits(t *testing.T) {
+	type fields struct{ A []float64 }
+	expect(t, `{"a":[0.12345678901234567890,1.50]}`, func(f *fields) { slices.Reverse(f.A) }, `{"a":[1.50,0.12345678901234567890]}`)
+	expect(t, `{"a":[1,"2"]}`, func(*fields) {}, `field "A[1]": expected a number, found a string`)
 }
 
 type (

@@ -252,6 +252,38 @@ func TestManyMembersInAnotherOrder(t *testing.T) {
 	}
 }
 
+func TestMovedNumbersKeepTheirSpelling(t *testing.T) {
+	for _, c := range []struct{ value, changed, want string }{
+		{`{"a":[0.12345678901234567890, 1.50]}`, `{"a":[1.5,0.12345678901234568]}`, `{"a":[1.50, 0.12345678901234567890]}`},
+		{`{"a":[7,2.0,2,"x"]}`, `{"a":[2,"x",2.0,3.5]}`, `{"a":[2,"x",2,3.5]}`},
+		{`{"a":[7,2.0,1e2]}`, `{"a":[100,2]}`, `{"a":[1e2,2.0]}`},
+		{`{"a":[[1.50],[2.50,1]]}`, `{"a":[[2.5,1],[1.5]]}`, `{"a":[[2.50,1],[1.50]]}`},
+		{`{"a":[1,9007199254740993]}`, `{"a":[9007199254740992,9007199254740992.0,1]}`, `{"a":[9007199254740992,9007199254740993,1]}`},
+		{`{"a":[1.50],"b":[{"c":2.50}]}`, `{"a":[1.5,2.5],"b":[{"c":2.5,"d":2.5},1.5]}`, `{"a":[1.50,2.5],"b":[{"c":2.50,"d":2.5},1.5]}`},
+	} {
+		f := mustDeclare(t, `{"paths":["a","b"]}`)
+		if _, err := f.Read([]byte(c.value)); err != nil {
+			t.Fatal(err)
+		}
+		if got, _, err := f.Write(0, f.encode(parse(t, []byte(c.changed))), 1<<20); string(got) != c.want {
+			t.Errorf("%s: got %s, %v; want %s", c.value, got, err, c.want)
+		}
+	}
+}
+
+func TestErrorsNameTheElement(t *testing.T) {
+	for value, want := range map[string]string{
+		`{"items":[null,{"price":1}]}`:   `field "items[0]": it is required, but null`,
+		`{"items":[[],[{"price":1},2]]}`: `field "items[1][1]": expected an object, found a number`,
+		`{"items":[{"price":null}]}`:     `field "items.price": it is required, but null`,
+		`{"items":null}`:                 `field "items": it is required, but null`,
+	} {
+		if _, err := mustDeclare(t, `{"paths":["items.price: number"]}`).Read([]byte(value)); err == nil || err.Error() != want {
+			t.Errorf("%s: %v, want %s", value, err, want)
+		}
+	}
+}
+
 func TestFloatsConvertAsInEncodingJSON(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	for range 50_000 {

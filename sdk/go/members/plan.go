@@ -48,10 +48,10 @@ var perSecond = map[string]int64{"s": 1, "ms": 1e3, "us": 1e6, "ns": 1e9}
 
 // declared is a type of a declaration.
 type declared struct {
-	Name, Type, Unit               string
-	Fold, Required, Optional, Omit bool
-	Fields                         []declared
-	Of                             *declared
+	Name, Type, Unit                     string
+	Fold, Required, Optional, Omit, Fill bool
+	Fields                               []declared
+	Of                                   *declared
 }
 
 // node is a declared type, or a key of a declared path.
@@ -59,6 +59,7 @@ type node struct {
 	name                           string
 	kind                           kind
 	fold, required, optional, omit bool
+	fill                           bool    // it is added to an object that changes, even if it is zero
 	requires                       bool    // a field is required
 	flat                           bool    // the slot has no range
 	index                          int16   // in Plan.nodes; also the id of a name
@@ -141,6 +142,7 @@ func (p *Plan) addType(d *declared, parent string, depth int) (*node, error) {
 	}
 	n.kind, n.perSecond, n.size = kinds[d.Type], perSecond[d.Unit], slotBytes
 	n.fold, n.required, n.optional, n.omit = d.Fold, d.Required, d.Optional, d.Omit && d.Optional
+	n.fill = d.Fill && !d.Optional
 	switch {
 	case n.kind == kindDynamic || n.kind == kindOrigin:
 		return nil, n.errorf("%.40q is not a type that it can have", d.Type)
@@ -256,11 +258,23 @@ func (n *node) stride() int {
 	return n.of.size
 }
 
-func (n *node) errorf(format string, args ...any) error {
-	if n.path == "" {
-		return fmt.Errorf("the value: "+format, args...)
+// fieldError is the fault of a declared field, or of one of its elements.
+type fieldError struct {
+	path, indexes string
+	err           error
+}
+
+func (e *fieldError) Error() string {
+	if e.path == "" {
+		return "the value: " + e.err.Error()
 	}
-	return fmt.Errorf("field %.255q: %w", n.path, fmt.Errorf(format, args...))
+	return fmt.Sprintf("field %.255q: %v", e.path+e.indexes, e.err)
+}
+
+func (e *fieldError) Unwrap() error { return e.err }
+
+func (n *node) errorf(format string, args ...any) error {
+	return &fieldError{path: n.path, err: fmt.Errorf(format, args...)}
 }
 
 // Key is a part of a Path.

@@ -1,7 +1,9 @@
 package members
 
 import (
+	"errors"
 	"math/bits"
+	"strconv"
 	"unicode/utf8"
 )
 
@@ -48,6 +50,13 @@ func (r *reader) fail(err error) int {
 		r.err = err
 	}
 	return invalid
+}
+
+// nameElement adds the index of an element of array n to the error, unless that names a field within the element.
+func (r *reader) nameElement(n *node, index int) {
+	if e, ok := errors.AsType[*fieldError](r.err); ok && e.path == n.path {
+		e.indexes = "[" + strconv.Itoa(index) + "]" + e.indexes
+	}
 }
 
 func (r *reader) full() bool {

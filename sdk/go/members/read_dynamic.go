@@ -108,6 +108,9 @@ func (r *reader) dynamicArray(n *node, p, i, depth int) int {
 		i, more = nextItem(r.text, r.dynamic(n, i, i, depth), ']')
 		r.inherit(p, child)
 	}
+	if i == invalid {
+		r.nameElement(n, int(count)-1)
+	}
 	le.PutUint32(r.frames[counter:], count)
 	return i
 }

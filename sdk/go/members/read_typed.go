@@ -99,6 +99,9 @@ func (r *reader) elements(n *node, p, i, slot, depth int) int {
 		i, more = nextItem(b, r.typed(n.of, key, i, len(r.slots)-n.of.size, depth), closer)
 		r.inherit(p, child)
 	}
+	if i == invalid && n.kind == kindArray {
+		r.nameElement(n, count-1)
+	}
 	if i == invalid || count == 0 {
 		return i
 	}

@@ -39,14 +39,16 @@ type writer struct {
 	name    []byte
 	items   []item   // a stack
 	entries []entry  // a stack
-	sums    []uint64 // see moved
+	sums    []uint64 // by node; see compareElements
+	columns []column // the same
+	numbers numbers
 }
 
 func (w *writer) reset() {
 	const itemBytes, entryBytes = 8, 40
 	clear(w.entries[:cap(w.entries)])
 	*w = writer{
-		out: emptied(w.out, 1), name: emptied(w.name, 1), sums: w.sums,
+		out: emptied(w.out, 1), name: emptied(w.name, 1), sums: w.sums, columns: w.columns,
 		items: emptied(w.items, itemBytes), entries: emptied(w.entries, entryBytes),
 	}
 }

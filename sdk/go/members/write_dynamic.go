@@ -218,10 +218,8 @@ func (w *writer) freshValue(n *node, made int) {
 		w.out = append(w.out, "null"...)
 	case tagFalse, tagTrue:
 		w.out = strconv.AppendBool(w.out, b[0] == tagTrue)
-	case tagInt:
-		w.out = strconv.AppendInt(w.out, int64(le.Uint64(b[1:])), 10)
-	case tagFloat:
-		w.float(n, numberAt(b), 64)
+	case tagInt, tagFloat:
+		w.freshNumber(n, made)
 	case tagString:
 		w.quote(n, b[5:scalarEnd(b, 0)])
 	case tagText:
@@ -232,6 +230,18 @@ func (w *writer) freshValue(n *node, made int) {
 		} else {
 			w.freshItems(n, made)
 		}
+	}
+}
+
+func (w *writer) freshNumber(n *node, made int) {
+	b := w.made[made:]
+	switch p := w.findNumber(numberAt(b), b[0] == tagInt); {
+	case p != 0 && (w.repeats(int(w.places[p].at), made) || w.sameScalar(p, made)):
+		w.repeat(p)
+	case b[0] == tagInt:
+		w.out = strconv.AppendInt(w.out, int64(le.Uint64(b[1:])), 10)
+	default:
+		w.float(n, numberAt(b), 64)
 	}
 }
 

@@ -18,7 +18,7 @@ type arrayWriter interface {
 	// changeElement applies the element at an offset of the module's frame to place p.
 	changeElement(n *node, p int32, at int)
 	freshElement(n *node, at int)
-	// moved reports whether the first elements are evidently not those of the array in place p.
+	// moved reports whether the first elements cannot be taken for those of the array in place p.
 	moved(n *node, p int32, items []item) bool
 }
 
@@ -34,6 +34,10 @@ func (w *writer) writeItems(a arrayWriter, n *node, p int32, first int) {
 		for ; same < len(items) && child < end && items[same].from == child; child = w.places[child].next {
 			same++
 		}
+	}
+	outer, isMember := w.numbers, w.places[p].key != w.places[p].from
+	if isMember { // nested arrays share their numbers, since they have no origins
+		w.numbers = numbers{array: p}
 	}
 	inPlace := child == end // no input element has moved or gone
 	if !inPlace {
@@ -60,11 +64,13 @@ func (w *writer) writeItems(a arrayWriter, n *node, p int32, first int) {
 	if !inPlace {
 		w.out = append(w.out, ']')
 	}
-	w.items = w.items[:first]
+	if w.items = w.items[:first]; isMember {
+		w.numbers = outer
+	}
 }
 
-// identify matches the unknown elements with those of the array in place p by position, unless that is evidently wrong. They are
-// then new, which must not lose undeclared members.
+// identify matches the unknown elements with those of the array in place p by position, unless they have moved. They are then
+// new, which must not lose undeclared members.
 func (w *writer) identify(a arrayWriter, n *node, p int32, items []item) {
 	unknown, anchored, child, end := false, true, p+1, w.places[p].next
 	for _, it := range items {
@@ -84,48 +90,72 @@ func (w *writer) identify(a arrayWriter, n *node, p int32, items []item) {
 			items[k].from = child
 		}
 	} else if w.places[p].hides && w.losesMembers(p, items) {
-		w.fail(n.errorf("its elements have undeclared members, and the module reordered or removed elements without their origin; " +
-			"declare the origin in the element's type, or in a script keep the element objects or declare the whole array"))
+		w.fail(n.errorf("its elements have undeclared members, and the module reordered, removed or wholly changed elements " +
+			"without their origin; add an Origin to the element's type, or in a script keep the element objects or declare the whole array"))
 	}
 }
 
-// moved is true if the first elements differ although elements were added, or if the values of one of their fields were
-// reordered. Booleans are no evidence of that.
+// column sums up how one innermost field differs between the input's elements and the module's.
+type column struct {
+	total    uint64 // 0 if the elements have the same values in any order
+	weighted uint64 // 0 if each element has the same value
+}
+
+// moved is true if the first elements differ although elements were added, or if the values of one of their fields other
+// than a boolean were reordered. Undeclared members also need a field that every element has kept, since a sort that changes
+// all fields looks like a change in place. That does not matter if the changed elements have become equal.
 func (t *typedWriter) moved(n *node, p int32, items []item) bool {
-	w := (*writer)(t)
 	if len(items) == 1 {
 		return false
 	}
-	const few = 16
-	columns := len(n.fields) + 2 // an element that is no object, and booleans
-	if cap(w.sums) < 3*columns {
-		w.sums = make([]uint64, 3*max(columns, few))
-	}
-	sums := w.sums[:3*columns]
-	clear(sums)
-	row, total, weighted := sums[:columns], sums[columns:2*columns], sums[2*columns:]
-	k := 0
-	for child := p + 1; child < w.places[p].next && w.ok(); k, child = k+1, w.places[child].next {
-		if items[k].from >= 0 {
-			continue
-		}
-		clear(row)
-		t.digests(row, n, w.frame, int(w.places[child].at))
-		for i := range row {
-			row[i] = -row[i]
-		}
-		t.digests(row, n, w.made, int(items[k].at))
-		for i, difference := range row {
-			total[i] += difference
-			weighted[i] += difference * mix(uint64(k))
-		}
-	}
-	for i := range columns {
-		if weighted[i] != 0 && (k < len(items) || total[i] == 0 && i < columns-1) {
+	columns, count, varied := t.compareElements(n, p, items)
+	kept := false
+	for i, c := range columns {
+		f := t.plan.nodes[int(n.index)+i]
+		if c.weighted != 0 && (count < len(items) || c.total == 0 && f.kind != kindBool) {
 			return true
 		}
+		kept = kept || c.weighted == 0 && f.kind != kindObject && f.of == nil
 	}
-	return false
+	return varied && !kept && t.places[p].hides
+}
+
+// compareElements compares the count elements of the array in place p with the first items. It returns a column for n and
+// for each node within it, and whether the changed items differ from each other.
+func (t *typedWriter) compareElements(n *node, p int32, items []item) (columns []column, count int, varied bool) {
+	w, last := (*writer)(t), n
+	for last.of != nil || len(last.fields) > 0 {
+		if last.of != nil {
+			last = last.of
+		} else {
+			last = last.fields[len(last.fields)-1]
+		}
+	}
+	if len(w.sums) <= int(last.index) {
+		w.sums, w.columns = make([]uint64, len(w.plan.nodes)), make([]column, len(w.plan.nodes))
+	}
+	row, columns := w.sums[n.index:last.index+1], w.columns[n.index:last.index+1]
+	clear(columns)
+	var previous uint64 // the digest of a changed item
+	for child := p + 1; child < w.places[p].next && w.ok(); count, child = count+1, w.places[child].next {
+		w.spend(len(row))
+		clear(row)
+		w.digests(w.sums, n, w.made, int(items[count].at), 0)
+		digest, changed := uint64(0), false
+		for i := range row {
+			digest, row[i] = mix(digest+row[i]), -row[i]
+		}
+		w.digests(w.sums, n, w.frame, int(w.places[child].at), 0)
+		for i, difference := range row {
+			columns[i].total += difference
+			columns[i].weighted += difference * mix(uint64(count))
+			changed = changed || difference != 0
+		}
+		if changed {
+			varied, previous = varied || previous != 0 && previous != digest, digest
+		}
+	}
+	return columns, count, varied
 }
 
 // losesMembers reports whether the array in place p has an element with undeclared members that no item comes from.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -87,7 +88,7 @@ func (w *writer) isEmpty(n *node, made int) bool {
 }
 
 func (w *writer) changeObject(n *node, p int32, given, made int) {
-	object, count := w.marks.newObject(), 0
+	object, count, start := w.marks.newObject(), 0, w.copied
 	for child := p + 1; child < w.places[p].next && w.ok(); child = w.places[child].next {
 		f := w.plan.nodes[w.places[child].node]
 		w.marks.nodes[f.index], count = object, count+1
@@ -97,8 +98,16 @@ func (w *writer) changeObject(n *node, p int32, given, made int) {
 			w.change(f, child, given+f.offset, made+f.offset)
 		}
 	}
-	for i := 0; count < len(n.fields) && i < len(n.fields) && w.ok(); i++ {
-		if f := n.fields[i]; w.marks.nodes[f.index] != object && !w.isEmpty(f, made+f.offset) {
+	if count == len(n.fields) {
+		return
+	}
+	missing := func(f *node) bool { return w.marks.nodes[f.index] != object }
+	isSet := func(f *node) bool { return missing(f) && !w.isEmpty(f, made+f.offset) }
+	if w.copied == start && !slices.ContainsFunc(n.fields, isSet) {
+		return // the object is unchanged
+	}
+	for _, f := range n.fields {
+		if w.ok() && (f.fill && missing(f) || isSet(f)) {
 			w.append(p)
 			w.out = append(w.out, f.key...)
 			w.fresh(f, made+f.offset, true)
@@ -143,44 +152,31 @@ func (t *typedWriter) changeElement(_ *node, p int32, at int) {
 
 func (t *typedWriter) freshElement(n *node, at int) { (*writer)(t).fresh(n, at, false) }
 
-// digests adds a digest of each field of an element to sums, at the index of the field. Booleans go to the last index.
-func (t *typedWriter) digests(sums []uint64, n *node, frame []byte, at int) {
-	w := (*writer)(t)
-	if n.kind != kindObject || n.optional && le.Uint64(frame[at:]) == 0 {
-		sums[len(n.fields)] += w.digest(n, frame, at)
-		return
-	}
-	for i, f := range n.fields {
-		digest := w.digest(f, frame, at+n.body()+f.offset)
-		if f.kind == kindBool {
-			i, digest = len(sums)-1, mix(digest+uint64(i))
-		}
-		sums[i] += digest
-	}
-}
-
-func (w *writer) digest(n *node, frame []byte, at int) (sum uint64) {
+// digests adds a digest of each innermost field of a slot to sums, at the index of its node. salt stands for the position
+// in the arrays and maps on the way to it.
+func (w *writer) digests(sums []uint64, n *node, frame []byte, at int, salt uint64) {
 	if n.optional && le.Uint64(frame[at:]) == 0 {
-		return 0
+		return
 	}
 	switch at += n.body(); {
 	case n.kind == kindObject:
 		for _, f := range n.fields {
-			sum = mix(sum + w.digest(f, frame, at+f.offset))
+			w.digests(sums, f, frame, at+f.offset, salt)
 		}
 	case n.of != nil:
-		for from, to := w.elementsAt(n, frame, at); from < to && w.err == nil; from += n.stride() {
-			element := mix(w.digest(n.of, frame, from+n.stride()-n.of.size))
-			if sum += element; n.kind == kindArray { // the order of a map does not matter
-				sum = mix(sum)
+		from, to := w.elementsAt(n, frame, at)
+		for at := from; at < to && w.err == nil; at += n.stride() {
+			position := uint64(at - from)
+			if n.kind == kindMap {
+				position = digestOf(w.data(mapKey, frame, at))
 			}
+			w.digests(sums, n.of, frame, at+n.stride()-n.of.size, mix(salt+position))
 		}
 	case n.size-n.body() == slotBytes && n.flat:
-		sum = le.Uint64(frame[at:])
+		sums[n.index] += mix(salt + le.Uint64(frame[at:]))
 	default:
-		sum = digestOf(w.data(n, frame, at))
+		sums[n.index] += mix(salt + digestOf(w.data(n, frame, at)))
 	}
-	return mix(sum)
 }
 
 // mapKey is the type of the keys of maps.
@@ -196,7 +192,8 @@ func (w *writer) changeMap(n *node, p int32, made int) {
 		func(_ []byte, at int) { w.fresh(n.of, at, false) })
 }
 
-// fresh writes a value that the text does not have. If sparse is set, the module has seen zeros for it, which are not written.
+// fresh writes a value that the text does not have. If sparse is set, the module has seen zeros for it, which are written
+// only for fields that fill.
 func (w *writer) fresh(n *node, made int, sparse bool) {
 	if n.optional && w.isEmpty(n, made) {
 		w.out = append(w.out, "null"...)
@@ -207,7 +204,7 @@ func (w *writer) fresh(n *node, made int, sparse bool) {
 		w.out = append(w.out, '{')
 		sparse = sparse && !n.optional
 		for _, f := range n.fields {
-			if w.ok() && !((sparse || f.omit) && w.isEmpty(f, made+f.offset)) {
+			if w.ok() && (f.fill || !sparse && !f.omit || !w.isEmpty(f, made+f.offset)) {
 				w.separate()
 				w.out = append(w.out, f.key...)
 				w.fresh(f, made+f.offset, sparse)
@@ -252,7 +249,12 @@ func (w *writer) scalar(n *node, data []byte, first byte) {
 	case kindUint:
 		w.out = strconv.AppendUint(w.out, le.Uint64(data), 10)
 	case kindFloat:
-		w.float(n, math.Float64frombits(le.Uint64(data)), n.bits)
+		v := math.Float64frombits(le.Uint64(data))
+		if p := w.findNumber(v, false); p != 0 {
+			w.repeat(p)
+		} else {
+			w.float(n, v, n.bits)
+		}
 	case kindString:
 		w.quote(n, data)
 	case kindBytes:
