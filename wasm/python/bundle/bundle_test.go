@@ -77,7 +77,7 @@ func TestRequirements(t *testing.T) {
 	project := func(requirement string) map[string]string {
 		return map[string]string{
 			"main.py": "import outer", Requirements: "--no-index\n--find-links wheels\n" + requirement,
-			"wheels/outer-1-py3-none-any.whl":                 wheel(t, "outer", "Requires-Dist: inner\n"),
+			"wheels/outer-1-py3-none-any.whl":                 wheel(t, "outer", "Requires-Dist: inner; python_version == '3.11'\n"),
 			"wheels/inner-1-py3-none-any.whl":                 wheel(t, "inner", ""),
 			"wheels/mixed-1-py3-none-any.whl":                 wheel(t, "mixed", "Requires-Dist: fast\n"),
 			"wheels/fast-1-cp311-cp311-manylinux1_x86_64.whl": wheel(t, "fast", ""),
