@@ -1,9 +1,13 @@
-<!-- Apache Spark with Iceberg's runtime and its S3 client. -->
+<!-- Apache Spark with Iceberg's runtime and its S3 client. Iceberg has no runtime for a later Spark. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>wasmill</groupId>
+  <parent>
+    <groupId>wasmill</groupId>
+    <artifactId>tests</artifactId>
+    <version>1</version>
+    <relativePath>../..</relativePath>
+  </parent>
   <artifactId>iceberg-spark-test</artifactId>
-  <version>1</version>
   <packaging>pom</packaging>
   <dependencies>
     <dependency>
@@ -20,6 +24,17 @@
       <groupId>org.apache.iceberg</groupId>
       <artifactId>iceberg-aws-bundle</artifactId>
       <version>1.12.0</version>
+    </dependency>
+    <!-- Spark 4.1 brings Hadoop 3.4.2, which calls Subject.getSubject and therefore fails on Java 25. -->
+    <dependency>
+      <groupId>org.apache.hadoop</groupId>
+      <artifactId>hadoop-client-api</artifactId>
+      <version>3.5.0</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.hadoop</groupId>
+      <artifactId>hadoop-client-runtime</artifactId>
+      <version>3.5.0</version>
     </dependency>
   </dependencies>
 </project>

@@ -1,15 +1,19 @@
-<!-- The class path of ReadBatches.java: mvn dependency:copy-dependencies -DoutputDirectory=DIR -->
+<!-- The class path of ReadBatches.java: mvn validate dependency:copy-dependencies -DoutputDirectory=DIR -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>wasmill</groupId>
+  <parent>
+    <groupId>wasmill</groupId>
+    <artifactId>tests</artifactId>
+    <version>1</version>
+    <relativePath>../../../../tests</relativePath>
+  </parent>
   <artifactId>read-batches</artifactId>
-  <version>1</version>
   <packaging>pom</packaging>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-clients</artifactId>
-      <version>4.3.1</version>
+      <version>4.4.0</version>
     </dependency>
   </dependencies>
 </project>

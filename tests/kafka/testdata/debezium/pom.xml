@@ -1,15 +1,19 @@
 <!-- Debezium's connector for PostgreSQL, a plugin of Connect. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>wasmill</groupId>
+  <parent>
+    <groupId>wasmill</groupId>
+    <artifactId>tests</artifactId>
+    <version>1</version>
+    <relativePath>../../..</relativePath>
+  </parent>
   <artifactId>debezium-test</artifactId>
-  <version>1</version>
   <packaging>pom</packaging>
   <dependencies>
     <dependency>
       <groupId>io.debezium</groupId>
       <artifactId>debezium-connector-postgres</artifactId>
-      <version>3.7.1.Final</version>
+      <version>3.8.0.Final</version>
     </dependency>
   </dependencies>
 </project>

@@ -1,9 +1,13 @@
 <!-- The Java client, Streams, the command-line tools and the Apache Kafka broker. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>wasmill</groupId>
+  <parent>
+    <groupId>wasmill</groupId>
+    <artifactId>tests</artifactId>
+    <version>1</version>
+    <relativePath>../../..</relativePath>
+  </parent>
   <artifactId>kafka-test</artifactId>
-  <version>1</version>
   <packaging>pom</packaging>
   <dependencies>
     <dependency>
@@ -28,8 +32,13 @@
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-api</artifactId>
+      <version>2.0.20</version>
+    </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.36</version>
+      <version>2.0.20</version>
     </dependency>
   </dependencies>
 </project>
