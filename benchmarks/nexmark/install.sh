@@ -8,7 +8,7 @@ cd "$(dirname "$0")"
 cargo build --quiet --locked --release --manifest-path generator/Cargo.toml --target-dir "$tools/generator"
 if ! cmp -s duckdb/requirements.txt "$tools/python.pins"; then
     rm -rf "$tools/python" "$tools/python.pins"
-    python3 -m venv "$tools/python"
+    "python$(cat ../../.python-version)" -m venv "$tools/python"
     "$tools/python/bin/pip" --quiet --disable-pip-version-check install --requirement duckdb/requirements.txt
     cp duckdb/requirements.txt "$tools/python.pins"
 fi

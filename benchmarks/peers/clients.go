@@ -32,7 +32,12 @@ var languages = map[string]func(ctx context.Context, tools string) (*exec.Cmd, e
 func pythonDriver(ctx context.Context, tools string) (*exec.Cmd, error) {
 	venv := filepath.Join(tools, "peers-python")
 	python := filepath.Join(venv, "bin", "python")
-	if err := thirdparty.Run(exec.CommandContext(ctx, "python3", "-m", "venv", venv)); err != nil {
+	version, err := os.ReadFile(".python-version")
+	if err != nil {
+		return nil, err
+	}
+	host := "python" + strings.TrimSpace(string(version))
+	if err := thirdparty.Run(exec.CommandContext(ctx, host, "-m", "venv", "--clear", venv)); err != nil {
 		return nil, err
 	}
 	return exec.CommandContext(ctx, python, "benchmarks/peers/clients/driver.py"),

@@ -14,8 +14,6 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 )
 
-const mirrorVersion = "4.3.1" // as in the POM
-
 //go:embed mirror/pom.xml
 var mirrorPOM []byte
 
@@ -54,8 +52,8 @@ func startLink(ctx context.Context, w *wasmill, source *kafka, flush string) (c 
 
 // startMirrorMaker mirrors a topic to a second Kafka broker, with one task per partition and large batches.
 func startMirrorMaker(ctx context.Context, dir string, source *kafka, t topic) (_ copier, stop func() error, _ error) {
-	java, err := thirdparty.Need("java", "default-jre-headless")
-	jars := filepath.Join(source.tools, "mirror-maker-"+mirrorVersion)
+	java, err := thirdparty.Need("java", "JDK 25")
+	jars := filepath.Join(source.tools, "mirror-maker-"+thirdparty.KafkaVersion)
 	if err = errors.Join(err, thirdparty.InstallJars(ctx, jars, mirrorPOM), os.Mkdir(dir, 0o700)); err != nil {
 		return copier{}, nil, err
 	}
@@ -86,7 +84,7 @@ func startMirrorMaker(ctx context.Context, dir string, source *kafka, t topic) (
 		return copier{}, nil, errors.Join(err, target.stop())
 	}
 	return copier{
-		name:  fmt.Sprintf("MirrorMaker %s to %s, no fsync, at least once", mirrorVersion, target.name()),
+		name:  fmt.Sprintf("MirrorMaker %s to %s, no fsync, at least once", thirdparty.KafkaVersion, target.name()),
 		topic: t, pid: maker.Pid(), others: target.pids(t), target: target,
 	}, func() error { return errors.Join(maker.Stop(), target.stop()) }, nil
 }

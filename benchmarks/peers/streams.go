@@ -21,7 +21,7 @@ var streamsJVM = []string{"-Xmx512m", "-XX:+UseParallelGC", "-Dorg.slf4j.simpleL
 
 // startStreams runs Jobs.java, which keeps its state in the directory state.
 func startStreams(ctx context.Context, tools, state string, args []string) (*thirdparty.Server, error) {
-	java, err := thirdparty.Need("java", "default-jdk-headless")
+	java, err := thirdparty.Need("java", "JDK 25")
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-<!-- Apache Flink with SQL, JSON and the Kafka connector. -->
+<!-- Apache Flink with SQL, JSON and the Kafka connector, at the newest version that has a connector and all artifacts. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>wasmill</groupId>
@@ -6,7 +6,7 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
-    <flink.version>2.2.1</flink.version>
+    <flink.version>2.3.0</flink.version>
   </properties>
   <dependencies>
     <dependency>
@@ -42,12 +42,17 @@
     <dependency>
       <groupId>org.apache.flink</groupId>
       <artifactId>flink-sql-connector-kafka</artifactId>
-      <version>5.0.0-2.2</version>
+      <version>5.1.0-2.3</version>
+    </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-api</artifactId>
+      <version>2.0.20</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.36</version>
+      <version>2.0.20</version>
     </dependency>
   </dependencies>
 </project>
