@@ -1,12 +1,13 @@
 #!/bin/sh
 # Builds core.wasm.gz from core.c and CPython, library.bin from CPython's standard library, and core.lock: what they were built
-# from and with. Needs Debian 12 with a deb-src entry for apt, and the packages dpkg-dev, make, python3.11, clang-19, lld-19,
-# llvm-19, wasi-libc and libclang-rt-19-dev-wasm32. The results are committed, so the tests need none of this.
+# from and with. Needs Debian 12 with deb-src entries for its main and security archives, and the packages dpkg-dev, make,
+# python3.11, clang-22, lld-22, llvm-22, wasi-libc and libclang-rt-22-dev-wasm32. The results are committed, so the tests need
+# none of this.
 #
 # CPython takes minutes to build. To keep it for the next run, name a directory as the argument.
 set -eu
 cd "$(dirname "$0")"
-clang=${CLANG:-clang-19} python=${PYTHON:-/usr/bin/python3.11}
+clang=${CLANG:-clang-22} python=${PYTHON:-/usr/bin/python3.11}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 kept=${1:-$work}
@@ -20,7 +21,7 @@ fi
 PYTHONHASHSEED=0 "$python" library.py "$cpython" library.bin
 "$python" -c 'import sys; print(*sorted(sys.stdlib_module_names), "wasmill")' | fold -sw 120 | sed 's/ $//' >standard.txt
 
-flags="--target=wasm32-wasi -O2 -DNDEBUG -mbulk-memory -mnontrapping-fptoint -msign-ext -std=gnu23 -Wall -Wextra -Werror"
+flags="--target=wasm32-wasip1 -O2 -DNDEBUG -mbulk-memory -mnontrapping-fptoint -msign-ext -std=gnu23 -Wall -Wextra -Werror"
 for source in core.c files.c stack.c ../../interpreter/stub/script.c; do
     # shellcheck disable=SC2086 # flags are words
     "$clang" $flags -isystem /usr/include/wasm32-wasi -isystem "$cpython" -isystem "$cpython/Include" -isystem "$kept/zlib" \
@@ -28,7 +29,7 @@ for source in core.c files.c stack.c ../../interpreter/stub/script.c; do
 done
 wrapped=$(grep -oh '__wrap_[a-z_]*(' core.c files.c | sed 's/^__wrap_\(.*\)(/-Wl,--wrap=\1/' | sort -u)
 # shellcheck disable=SC2086
-"$clang" --target=wasm32-wasi "$work"/*.o "$cpython/libpython.a" $wrapped -nostartfiles -L/usr/lib/wasm32-wasi \
+"$clang" --target=wasm32-wasip1 "$work"/*.o "$cpython/libpython.a" $wrapped -nostartfiles -L/usr/lib/wasm32-wasi \
     -Wl,--no-entry,--strip-all,--compress-relocations,--gc-sections,--stack-first,-z,stack-size=1048576 \
     -lwasi-emulated-getpid -lwasi-emulated-process-clocks -lwasi-emulated-signal -o "$work/core.wasm"
 gzip -9n <"$work/core.wasm" >core.wasm.gz
@@ -43,7 +44,7 @@ section() { # section TITLE FILE
     section "CPython, and the software that it incorporates" "$cpython/Doc/license.rst"
     sed -n '/^Copyright notice/,$p' "$kept/zlib/README" | section zlib -
     section wasi-libc /usr/share/doc/wasi-libc/copyright
-    sed '/^Files: debian/,$d' /usr/share/doc/libclang-rt-19-dev-wasm32/copyright | section "LLVM compiler-rt" -
+    sed '/^Files: debian/,$d' /usr/share/doc/libclang-rt-22-dev-wasm32/copyright | section "LLVM compiler-rt" -
     for license in Apache-2.0 CC0-1.0; do section $license /usr/share/common-licenses/$license; done
 } >LICENSES
 

@@ -3,18 +3,18 @@
 # The sources are Debian's source packages. apt-get fetches those that DIRECTORY lacks, which needs a deb-src entry.
 set -eu
 cd "$1"
-clang=${CLANG:-clang-19} ar=${AR:-llvm-ar-19} python=${PYTHON:-/usr/bin/python3.11}
+clang=${CLANG:-clang-22} ar=${AR:-llvm-ar-22} python=${PYTHON:-/usr/bin/python3.11}
 
 unpack() { # unpack PACKAGE VERSION DIRECTORY
     [ -f "$1_${2#*:}.dsc" ] || apt-get source --download-only "$1=$2"
     rm -rf "$3"
     dpkg-source --no-copy --skip-patches --extract "$1_${2#*:}.dsc" "$3" >/dev/null
 }
-unpack python3.11 3.11.2-6+deb12u8 cpython
+unpack python3.11 3.11.2-6+deb12u9 cpython
 unpack zlib 1:1.2.13.dfsg-1 zlib
 
 flags="-Os -DNDEBUG -mbulk-memory -mnontrapping-fptoint -msign-ext -ffile-prefix-map=$PWD=."
-cc="$clang --target=wasm32-wasi -isystem /usr/include/wasm32-wasi"
+cc="$clang --target=wasm32-wasip1 -B/usr/lib/wasm32-wasi -isystem /usr/include/wasm32-wasi"
 # shellcheck disable=SC2086 # flags are words
 (cd zlib && $cc $flags -w -c adler32.c crc32.c deflate.c inffast.c inflate.c inftrees.c trees.c uncompr.c zutil.c)
 
