@@ -1,5 +1,5 @@
 // Package timezone has the IANA time zone database, which is in the public domain. The files of the operating system would give
-// the brokers of a cluster different results. Run go generate after an upgrade of Go.
+// the brokers of a cluster different results. go generate updates it.
 package timezone
 
 import (
@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-//go:generate cp $GOROOT/lib/time/zoneinfo.zip .
+//go:generate python3 update.py
 //go:embed zoneinfo.zip
 var zoneArchive string
 
