@@ -49,7 +49,7 @@ func (p *Project) bundle(out io.Writer) error {
 		Bundle:         true,
 		Metafile:       true,
 		Format:         esbuild.FormatESModule,
-		Target:         esbuild.ES2023,
+		Target:         esbuild.ES2025,
 		Supported:      map[string]bool{"from-base64": true}, // imported bytes are then decoded by native code
 		Platform:       esbuild.PlatformBrowser,              // selects the builds of packages that need no Node.js modules
 		Define:         map[string]string{"global": "globalThis", "process.env.NODE_ENV": `"production"`},

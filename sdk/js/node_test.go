@@ -136,7 +136,7 @@ func (g expressionSource) options(options ...string) string {
 	return "{" + strings.Join(members, ",") + "}"
 }
 
-const locales = `undefined|"en-US"|"en"|["en-us"]|"en-GB"|"en-CA"|"sv-SE"|"sv"|"de-DE"|"de"|"fr-FR"|"fr"|"es"|"it"|"nl"|"pt-BR"|"pt"|"ja"`
+const locales = `undefined|"en-US"|"en"|["en-us"]|"en-GB"|"en-CA"|"sv-SE"|"sv"|"de-DE"|"de"|"fr-FR"|"fr"|"es"|"it"|"nl"|"pt-BR"|"pt"|"ja-JP"|"ja"`
 
 func (g expressionSource) dateText() string {
 	const tokens = "2026|07|7|1|31|13|0|99|49|123|0530|123456|0000000001234|-|-|/|:|:|.|,|+| | | |\u202f|T|Z|GMT|EST|CET|PM|am|Jul|" +
@@ -156,7 +156,8 @@ func (g expressionSource) dateText() string {
 func (g expressionSource) dateFormat() string {
 	const width = `||"numeric"|"2-digit"`
 	common := []string{`hour12:||||true|false`, `hourCycle:||||||"h11"|"h12"|"h23"|"h24"`,
-		`timeZone:|"UTC"|"Asia/Tokyo"|"America/New_York"|"Europe/London"|"Australia/Lord_Howe"|"Africa/Casablanca"|"America/Godthab"`}
+		`timeZone:|"UTC"|"Asia/Tokyo"|"America/New_York"|"Europe/London"|"Australia/Lord_Howe"|"Africa/Casablanca"|"America/Godthab"|` +
+			`"+05:30"|"-03"|"-0000"|"-00:45"`}
 	const required = `"numeric"|"2-digit"`
 	date := []string{`weekday:||"short"|"long"`, `year:` + width, `month:|"short"|"long"|` + required, `day:|` + required + "|" + required}
 	clock := []string{`hour:` + required, `minute:` + required, `second:` + required, `fractionalSecondDigits:|1|3`}
@@ -174,7 +175,7 @@ func (g expressionSource) dateFormat() string {
 func (g expressionSource) numberFormat() string {
 	return fmt.Sprintf("[0, -0, 1.005, -0.0001, 999.9996, 1234.5, -98765.4321, 1e21, 5e-7, 12345678901234567890n, %v]"+
 		".map((n) => n.toLocaleString(%s, %s))", g.NormFloat64()*1e6, g.pick(locales), g.options(`style:||"percent"|"currency"`,
-		`currency:"USD"|"eur"|"JPY"|"CHF"|"SEK"`, `minimumFractionDigits:|||0|2|4`, `maximumFractionDigits:|||0|2|5`,
+		`currency:"USD"|"eur"|"JPY"|"CHF"|"SEK"`, `minimumFractionDigits:|||0|2|4`, `maximumFractionDigits:|||0|2|5|100|101`,
 		`useGrouping:|||true|false`, `minimumIntegerDigits:||||2|5`))
 }
 
@@ -196,6 +197,16 @@ func TestBuiltinsAgreeWithNode(t *testing.T) {
 		}
 		return all
 	}
+	t.Run("language", func(t *testing.T) {
+		c.check(t, []string{
+			`Object.groupBy([1, 2, 3], (n) => n % 2 ? "odd" : "even")`,
+			`[...new Set([1, 2]).symmetricDifference(new Set([2, 3]))]`,
+			`Iterator.from([1, 2, 3]).drop(1).map((n) => n * 2).toArray()`,
+			`Promise.try(() => Array.fromAsync([Promise.resolve(1)]))`,
+			`[RegExp.escape("a.b"), /(?i:a)b/.test("Ab"), /(?<n>a)|(?<n>b)/.exec("a").groups, /[\p{L}--[a-z]]/v.test("é")]`,
+			`[Math.f16round(1.337), new Float16Array([0.1])[0]]`,
+		}, 0)
+	})
 	t.Run("parse", func(t *testing.T) { c.check(t, repeat(300, g.dateText), 0) })
 
 	cldr := bytes.TrimSpace(command(t, c.dir, nil, "node", "-p", "process.versions.cldr"))

@@ -1,17 +1,17 @@
 #!/bin/sh
 # Builds core.wasm from core.c and QuickJS, and writes core.lock: what it was built from and with. The sources of QuickJS come
 # with a crate; cargo fetches it and checks it. Needs Rust with the target wasm32-unknown-unknown, npm, clang and wasm-ld of
-# version 19, and Debian's wasi-libc and libclang-rt-19-dev-wasm32. CLANG and CARGO select other programs. The modules and
+# version 22, and Debian's wasi-libc and libclang-rt-22-dev-wasm32. CLANG and CARGO select other programs. The modules and
 # the lock are committed, so the tests need none of this.
 set -eu
 cd "$(dirname "$0")"
-clang=${CLANG:-clang-19} cargo=${CARGO:-cargo}
-crate=rquickjs-sys version=0.12.2
-corejs=core-js-pure@3.51.0 esbuild=esbuild@0.28.2
+clang=${CLANG:-clang-22} cargo=${CARGO:-cargo}
+crate=rquickjs-sys version=0.15.0
+corejs=core-js-pure@3.52.0 esbuild=esbuild@0.28.2
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-printf '[package]\nname = "fetch"\nedition = "2021"\n[lib]\npath = "/dev/null"\n[dependencies]\n%s = "=%s"\n' $crate $version >"$work/Cargo.toml"
+printf '[package]\nname = "fetch"\nedition = "2024"\n[lib]\npath = "/dev/null"\n[dependencies]\n%s = "=%s"\n' $crate $version >"$work/Cargo.toml"
 echo 'unicode-ident = "=1.0.27"' >>"$work/Cargo.toml" # for the license of QuickJS's Unicode tables
 "$cargo" vendor --quiet --manifest-path "$work/Cargo.toml" "$work/vendor" >/dev/null
 quickjs=$work/vendor/$crate/quickjs
@@ -32,7 +32,7 @@ export { default as URLSearchParams } from "core-js-pure/stable/url-search-param
 END
 "$work/node_modules/.bin/esbuild" --minify-whitespace --minify-identifiers <intl.js >"$work/intl.min.js"
 
-flags="--target=wasm32-wasi -Oz -DNDEBUG -D_GNU_SOURCE -D_WASI_EMULATED_PROCESS_CLOCKS -D_WASI_EMULATED_SIGNAL -mbulk-memory -mnontrapping-fptoint -msign-ext -ffunction-sections -fdata-sections"
+flags="--target=wasm32-wasip1 -Oz -DNDEBUG -D_GNU_SOURCE -D_WASI_EMULATED_PROCESS_CLOCKS -D_WASI_EMULATED_SIGNAL -mbulk-memory -mnontrapping-fptoint -msign-ext -ffunction-sections -fdata-sections"
 link="-nostartfiles -L/usr/lib/wasm32-wasi -Wl,--no-entry -Wl,--strip-all -Wl,--gc-sections -Wl,--stack-first -Wl,-z,stack-size=524288 -lwasi-emulated-process-clocks -lwasi-emulated-signal"
 headers="-isystem /usr/include/wasm32-wasi"
 
@@ -47,10 +47,10 @@ own() { build "$@" -std=gnu23 -Wall -Wextra -Werror -isystem "$quickjs" -I../../
 for source in date engine numbers script source web; do own $source.c; done
 own core.c -O2 # it is small, and runs for every record
 # shellcheck disable=SC2086
-"$clang" --target=wasm32-wasi "$work"/*.o $link -o core.wasm
+"$clang" --target=wasm32-wasip1 "$work"/*.o $link -o core.wasm
 own core.c -O2 -DSTATE
 # shellcheck disable=SC2086
-"$clang" --target=wasm32-wasi "$work"/*.o $link -o core-state.wasm
+"$clang" --target=wasm32-wasip1 "$work"/*.o $link -o core-state.wasm
 chmod 644 core.wasm core-state.wasm
 
 section() { # section TITLE FILE
@@ -65,14 +65,14 @@ section() { # section TITLE FILE
     for name in $crates; do section "Rust crate $name" "$work/crates/$name"/LICENSE-MIT*; done
     echo "Copyright (c) The Rust Project Contributors. Licensed under Apache-2.0." | section "Rust core library" -
     section wasi-libc /usr/share/doc/wasi-libc/copyright
-    sed '/^Files: debian/,$d' /usr/share/doc/libclang-rt-19-dev-wasm32/copyright | section "LLVM compiler-rt" -
+    sed '/^Files: debian/,$d' /usr/share/doc/libclang-rt-22-dev-wasm32/copyright | section "LLVM compiler-rt" -
     for license in Apache-2.0 CC0-1.0; do section $license /usr/share/common-licenses/$license; done
 } >LICENSES
 
 {
     echo "# Written by build.sh. SHA-256 of every source and of the module that it became."
     echo "toolchain $("$clang" --version | head -n 1)"
-    echo "toolchain $("${RUSTC:-rustc}" --version)"
+    echo "toolchain $(rustc --version)"
     echo "quickjs $crate $version"
     echo "npm $corejs $esbuild"
     for file in build.sh quickjs.sed *.c *.h intl.js web.js locales.txt hash/* ../../../sdk/c/wasmill.h ../../../sdk/c/wasmill_state.h \

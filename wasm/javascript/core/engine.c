@@ -13,6 +13,9 @@ static void frame_copy_origin(JSValueConst to, JSValueConst from);  /* frames_re
 
 #include <quickjs.c>
 
+static_assert(sizeof(JSMallocBlockHeader) == HEAP_HEADER);
+static_assert(offsetof(JSMallocBlockHeader, ref_count) == HEAP_HEADER - sizeof(int));
+
 #include "json_words.h"
 
 #include "buffers_read.h"

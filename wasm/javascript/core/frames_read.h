@@ -159,7 +159,7 @@ static no_inline JSValue take_object(frame_reader *r, const uint8_t *p) {
     for (; i < count && i < MAX_COLLECTED; i++) {
         m.values[i].u.value = take_member(r, &m.keys[i], &own_key);
         own_keys |= (uint64_t)own_key << i;
-        hash = shape_hash(shape_hash(hash, m.keys[i]), JS_PROP_C_W_E);
+        hash = shape_hash(ctx->rt, hash, m.keys[i], JS_PROP_C_W_E);
     }
     m.count = i;
     m.hash = hash;

@@ -89,7 +89,7 @@ static force_inline uint8_t *put_object(json_writer *w, uint8_t *at, JSObject *o
     size_t count_at = (size_t)(at - 4 - w->start);
     uint32_t count = 0;
     for (int i = 0; i < object->shape->prop_count; i++) {
-        JSShapeProperty property = object->shape->prop[i];
+        JSShapeProperty property = get_shape_prop(object->shape)[i];
         JSValue value = object->prop[i].u.value;
         if ((property.flags & (JS_PROP_ENUMERABLE | JS_PROP_TMASK)) != JS_PROP_ENUMERABLE || property.atom == JS_ATOM_NULL ||
             is_omitted(value) || is_function(w->ctx, value))
@@ -114,7 +114,7 @@ static force_inline uint8_t *put_object(json_writer *w, uint8_t *at, JSObject *o
 static no_inline bool lost_member(JSContext *ctx, JSObject *array) {
     if (find_own_property1(array, JS_ATOM_input) != NULL) return false;
     for (int i = 1; i < array->shape->prop_count; i++) {
-        JSShapeProperty property = array->shape->prop[i];
+        JSShapeProperty property = get_shape_prop(array->shape)[i];
         if (property.atom == JS_ATOM_NULL || !(property.flags & JS_PROP_ENUMERABLE) || JS_AtomGetKind(ctx, property.atom) != JS_ATOM_KIND_STRING) continue;
         JS_ThrowTypeErrorAtom(ctx, "the script set '%s' on an array; set it on the elements", property.atom);
         return true;
@@ -174,8 +174,9 @@ static force_inline bool is_plain(JSObject *object) {
         return (shape->prop_count == 1 && shape->proto == plain_prototypes[1]) || !may_have_to_json(object);
     }
     bool special = object->class_id != JS_CLASS_OBJECT;
+    const JSShapeProperty *properties = get_shape_prop(shape);
     for (int i = 0; i < shape->prop_count; i++)
-        special |= ((shape->prop[i].flags & JS_PROP_TMASK) != 0) | (shape->prop[i].atom == JS_ATOM_toJSON);
+        special |= ((properties[i].flags & JS_PROP_TMASK) != 0) | (properties[i].atom == JS_ATOM_toJSON);
     return !special && (shape->proto == plain_prototypes[0] || !may_have_to_json(object));
 }
 

@@ -5,9 +5,9 @@
 
 static void js_free_value_rt(JSRuntime *rt, JSValue v);
 
-/* release_value is JS_FreeValueRT. */
+/* release_value is JS_FreeValueRT. The reference count ends the header of a block, as engine.c asserts. */
 static force_inline void release_value(JSRuntime *rt, JSValue v) {
-    if (JS_VALUE_HAS_REF_COUNT(v) && --*(int *)JS_VALUE_GET_PTR(v) <= 0) js_free_value_rt(rt, v);
+    if (JS_VALUE_HAS_REF_COUNT(v) && --((int *)JS_VALUE_GET_PTR(v))[-1] <= 0) js_free_value_rt(rt, v);
 }
 
 /* widen_operands converts the integer of an integer and a float, for which QuickJS has no fast path. */

@@ -61,9 +61,17 @@
     };
   }
 
+  // A zone may be an offset, such as +0530 or -03. normalizeZone writes it as +05:30 or -03:00.
+  const normalizeZone = (name) =>
+    name
+      .replace(/^\u2212/, "-")
+      .replace(/^([-+]\d\d)(\d\d)?$/, (_, hours, minutes = "00") => `${hours}:${minutes}`)
+      .replace(/^-00:00$/, "+00:00");
+
   // The data is a TZif file: a header and a block with 32-bit times, the same with 64-bit times, and a rule for later times.
   const zoneOf = remembered((name) => {
     if (/^(etc\/)?(utc|uct|universal|zulu|greenwich|gmt([-+]?0)?)$/i.test(name)) return utc;
+    if (/^[-+]([01]\d|2[0-3]):[0-5]\d$/.test(name)) return recurringZone(`GMT${name[0] === "-" ? "+" : "-"}${name.slice(1)}`);
     const data = readTimeZone(name);
     if (!data) throw new RangeError("Invalid time zone specified; use a name such as Europe/Berlin");
     const view = new DataView(data.buffer);
@@ -102,8 +110,12 @@
     return ms >= (/santo_domingo/i.test(name) ? Date.UTC(1974, 9, 27, 5) : 0);
   }
 
+  // These zones of Canada stay on daylight time from 2026. The database calls that the next zone's standard time.
+  const permanentDaylight = /vancouver|edmonton|yellowknife|inuvik|winnipeg|rainy_river|canada\/(pacific|mountain|central)/i;
+
   function zoneName(style, name, [offset, abbreviation], ms) {
-    if (style === "short" && zoneOf(name) === utc) return "UTC";
+    if (ms >= Date.UTC(2026, 10) && permanentDaylight.test(name)) abbreviation = { MST: "PDT", CST: "MDT", EST: "CDT" }[abbreviation] ?? abbreviation;
+    if (style === "short" && zoneOf(name) === utc) return /greenwich|\/gmt./i.test(name) ? "GMT" : "UTC";
     if (style === "short" && american[abbreviation] * 3600 === offset && isAbbreviated(name, abbreviation, ms)) {
       return /adak|atka|aleutian/i.test(name) ? abbreviation.replace("H", "HA") : abbreviation;
     }
@@ -133,7 +145,7 @@
   const defaultTime = { hour: "numeric", minute: "numeric", second: "numeric" };
 
   // datePattern adds the default fields of a method: "date", "time", "both", or "any" for Intl.DateTimeFormat.
-  function datePattern(dates, method, options) {
+  function datePattern({ tag, dates }, method, options) {
     refuse(options, { calendar: "gregory", numberingSystem: "latn", dayPeriod: undefined, formatMatcher: "best fit" });
     const { hour12, hourCycle, fractionalSecondDigits: digits, timeZoneName } = options;
     if (![undefined, 1, 2, 3].includes(digits)) unsupported("this value of the option fractionalSecondDigits");
@@ -146,7 +158,12 @@
       return findPattern(dates, "style", o);
     }
     if (method === "date" ? !hasDate(o) : method === "time" ? !hasTime(o) : !hasDate(o) && !hasTime(o)) {
-      Object.assign(o, method !== "time" && defaultDate, (method === "time" || method === "both") && defaultTime);
+      if (method !== "time") Object.assign(o, defaultDate);
+      if (method === "time" || method === "both") {
+        // For the default fields, Node.js uses the locale's own 12-hour or 24-hour clock, whichever cycle was named.
+        const twelve = tag.startsWith("ja") ? "h11" : "h12";
+        Object.assign(o, defaultTime, { cycle: { true: twelve, h11: twelve, h12: twelve, h24: "h23" }[o.cycle] ?? o.cycle });
+      }
     }
     if (!hasTime(o)) return findPattern(dates, "date", o);
     return [...((hasDate(o) ?? o.era) ? findPattern(dates, "prefix", o) : []), ...findPattern(dates, "time", o)];
@@ -177,8 +194,8 @@
   const dateFormat = remembered((json) => {
     const [tag, method, options] = JSON.parse(json);
     const locale = loadLocale(tag);
-    const pattern = datePattern(locale.dates, method, options);
-    const name = options.timeZone === undefined ? "UTC" : `${options.timeZone}`;
+    const pattern = datePattern(locale, method, options);
+    const name = options.timeZone === undefined ? "UTC" : normalizeZone(`${options.timeZone}`);
     const zone = zoneOf(name);
     const values = (date = Date.now()) => {
       const ms = new Date(+date).getTime();
@@ -190,7 +207,7 @@
       );
     };
     return {
-      format: (date) => values(date).join("").replaceAll("\u202f", " "), // Node.js keeps the narrow space only in parts
+      format: (date) => values(date).join(""),
       formatToParts: (date) => values(date).map((value, i) => ({ type: pattern[i][0], value })),
       resolvedOptions() {
         const resolved = { locale: locale.tag, calendar: "gregory", numberingSystem: "latn", timeZone: zone === utc ? "UTC" : name };
@@ -225,7 +242,8 @@
     const [usualLeast, usualMost, ...patterns] = styles[key];
     const least = options.minimumFractionDigits ?? Math.min(usualLeast, options.maximumFractionDigits ?? usualLeast);
     const most = options.maximumFractionDigits ?? Math.max(usualMost, least);
-    if (![least, most, most - least, minimumIntegerDigits - 1].every((n) => Number.isInteger(n) && n >= 0 && n <= 20)) {
+    const inRange = (n, limit) => Number.isInteger(n) && n >= 0 && n <= limit;
+    if (!inRange(least, most) || !inRange(most, 100) || !inRange(minimumIntegerDigits - 1, 20)) {
       throw new RangeError("a number of digits is out of range");
     }
     const groupsAt = { auto: groupsFrom, true: 4, always: 4, min2: 5, false: Infinity }[useGrouping];
@@ -314,9 +332,7 @@
         unsupported("Intl.Locale");
       }
 
-      get weekInfo() {
-        return undefined;
-      }
+      getWeekInfo() {}
     },
   };
 

@@ -163,8 +163,9 @@ static JSShape *find_shape(JSRuntime *rt, JSObject *prototype, const json_member
     JSShape *shape = rt->shape_hash[get_shape_hash(m->hash, rt->shape_hash_bits)];
     for (; shape != NULL; shape = shape->shape_hash_next) {
         if (shape->hash != m->hash || shape->proto != prototype || (uint32_t)shape->prop_count != m->count) continue;
+        const JSShapeProperty *properties = get_shape_prop(shape);
         uint32_t i = 0;
-        while (i < m->count && shape->prop[i].atom == m->keys[i] && shape->prop[i].flags == JS_PROP_C_W_E) i++;
+        while (i < m->count && properties[i].atom == m->keys[i] && properties[i].flags == JS_PROP_C_W_E) i++;
         if (i == m->count) return js_dup_shape(shape);
     }
     return NULL;
@@ -178,12 +179,13 @@ static JSShape *new_shape(JSContext *ctx, JSObject *prototype, const json_member
     if (2 * (rt->shape_hash_count + 1) > rt->shape_hash_size) resize_shape_hash(rt, rt->shape_hash_bits + 1);
     JSShape *shape = js_new_shape_nohash(ctx, prototype, (int)mask + 1, (int)size);
     if (shape == NULL) return json_clear_exception(ctx), NULL;
+    JSShapeProperty *properties = get_shape_prop(shape);
     for (uint32_t i = 0; i < m->count; i++) {
         JSAtom key = m->keys[i];
-        uint32_t *bucket = prop_hash_end(shape) - (key & mask) - 1;
-        for (uint32_t other = *bucket; other != 0; other = shape->prop[other - 1].hash_next)
-            if (shape->prop[other - 1].atom == key) return js_free_shape(rt, shape), NULL;
-        shape->prop[i] = (JSShapeProperty){.hash_next = *bucket, .flags = JS_PROP_C_W_E, .atom = JS_DupAtom(ctx, key)};
+        uint32_t *bucket = prop_hash_end(shape) - hash_atom(key, mask, shape->prop_hash_seed) - 1;
+        for (uint32_t other = *bucket; other != 0; other = properties[other - 1].hash_next)
+            if (properties[other - 1].atom == key) return js_free_shape(rt, shape), NULL;
+        properties[i] = (JSShapeProperty){.hash_next = *bucket, .flags = JS_PROP_C_W_E, .atom = JS_DupAtom(ctx, key)};
         *bucket = (uint32_t)++shape->prop_count;
     }
     shape->hash = m->hash;
@@ -253,7 +255,7 @@ static no_inline JSValue read_object(json_reader *r) {
         if (JS_IsUndefined(value)) return discard_members(ctx, &m);
         m.keys[m.count] = key;
         m.values[m.count++].u.value = value;
-        m.hash = shape_hash(shape_hash(m.hash, key), JS_PROP_C_W_E);
+        m.hash = shape_hash(ctx->rt, m.hash, key, JS_PROP_C_W_E);
         p = token_start(r->at);
         if (*p != ',' || m.count == MAX_COLLECTED) break;
     }

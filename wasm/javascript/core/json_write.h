@@ -154,7 +154,7 @@ static no_inline uint8_t *write_object(json_writer *w, uint8_t *at, JSObject *ob
     JSShape *shape = object->shape;
     uint8_t separator = '{';
     for (int i = 0, count = shape->prop_count; i < count; i++) {
-        JSShapeProperty property = shape->prop[i];
+        JSShapeProperty property = get_shape_prop(shape)[i];
         if (property.atom == JS_ATOM_NULL || !(property.flags & JS_PROP_ENUMERABLE)) continue;
         if ((property.flags & JS_PROP_TMASK) || __JS_AtomIsTaggedInt(property.atom)) return NULL;
         JSString *key = w->ctx->rt->atom_array[property.atom];

@@ -2,7 +2,7 @@
 // It asks Node.js for each combination of options, and omits those that intl.js could not reproduce.
 // Each line has the tags of a locale, in angle brackets, and its formats as JSON.
 
-const locales = ["en-US en", "en-GB", "en-CA", "sv-SE sv", "de-DE de", "fr-FR fr", "es-ES es", "it-IT it", "nl-NL nl", "pt-BR pt", "ja-JP ja"];
+const locales = ["en-US en", "en-GB", "en-CA", "sv-SE sv", "de-DE de", "fr-FR fr", "es-ES es", "it-IT it", "nl-NL nl", "pt-BR pt", "ja-JP", "ja"];
 const currencies = "USD EUR GBP JPY CNY INR CAD AUD CHF SEK NOK DKK PLN BRL MXN".split(" ");
 
 // A table has an entry for each combination of the values of its axes. The last axis varies fastest.

@@ -1,9 +1,13 @@
 # Changes to quickjs.c. The tests in sdk/js fail if one of them no longer applies, except for those for heap.h and
 # hot.h.
 
-# On WASI, QuickJS skips its stack check and would overwrite the memory next to the stack.
-s/^#if defined(__wasi__)$/#if 0/
-s/^#ifdef __wasi__$/#if 0/
+# Hash tables get the same seeds in every instance, so that a call takes the same fuel on every broker.
+/return js__random_bytes(buf, len);/c\
+    {\
+        uint32_t state = 1;\
+        for (size_t i = 0; i < len; i++) ((uint8_t *)buf)[i] = (state = state * 0x9E3779B9u + 1) >> 24;\
+        return 0;\
+    }
 
 # Exact JSON numbers, see numbers.c: when parsed, converted to text, and converted to BigInt.
 /^static int json_parse_number(/,/^}/ {
@@ -76,12 +80,13 @@ s/ctx->error_stack_trace_limit = js_int32(10);/ctx->error_stack_trace_limit = js
     frame_copy_origin(target, source);
 }
 
-# Allocate from heap.h, without indirect calls. On WASI, QuickJS's own function for the size of a block returns 0.
-s/rt->mf.js_\(calloc\|malloc\|realloc\|free\)(s->opaque, /heap_\1(/
-s/rt->mf.js_malloc_usable_size(\(ptr\|rt\))/0/
+# Allocate from heap.h instead of QuickJS's arenas. On WASI, QuickJS's own function for the size of a block returns 0.
+s/js_arena_\(calloc\|malloc\|realloc\|free\)(rt, /heap_\1(/
+s/js_arena_usable_size(rt, ptr)/0/
 
 # Avoid calls on the paths of every record, see hot.h.
 s/^static inline \(JSShapeProperty \*find_own_property1\?(\|__exception int js_poll_interrupts(\|void \*strv(\|uint8_t \*str8(\)/static force_inline \1/
+s/^static \(inline \)\?\(JSShapeProperty \*get_shape_prop(\|uint32_t \(\*prop_hash_end\|shape_hash\)(\|uintptr_t hash_atom(\|JSMallocBlockHeader \*js_rc(\)/static force_inline \2/
 s/^static \(void \(free_property\|js_free_shape\)(.*)\)$/static force_inline \1/
 s/^\(void \*js_malloc_rt\|void \*js_malloc\|void js_free_rt\)(.*)$/__attribute__((flatten)) &/
 /^\(static JSValue JS_CallInternal\|void JS_FreeValue\|static void js_array_finalizer\|static force_inline void free_property\)(.*[^;]$/,/^}/ {

@@ -19,12 +19,12 @@ impl Bytes {
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn hash_sha256(data: &Bytes, digest: &mut [u8; 32]) {
     *digest = Sha256::digest(data.as_slice()).into();
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn hash_hmac_sha256(key: &Bytes, data: &Bytes, digest: &mut [u8; 32]) {
     let mut mac = Hmac::<Sha256>::new_from_slice(key.as_slice()).expect("HMAC accepts keys of any length");
     mac.update(data.as_slice());
