@@ -106,5 +106,5 @@ function basic(username: string | undefined, password: string | undefined, serve
       throw new TypeError(`a password is not sent unencrypted to ${server}; use an https address`);
     }
   }
-  return new Authorization("Basic", btoa(String.fromCharCode(...new TextEncoder().encode(`${username}:${password}`))));
+  return new Authorization("Basic", new TextEncoder().encode(`${username}:${password}`).toBase64());
 }

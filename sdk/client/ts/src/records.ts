@@ -77,11 +77,9 @@ export function decode(r: Fetched): Decoded {
 }
 
 function bytes(text: string | null | undefined, base64: string | undefined): Uint8Array | null {
-  if (base64 !== undefined) return Uint8Array.from(atob(base64), (c) => c.charCodeAt(0));
+  if (base64 !== undefined) return Uint8Array.fromBase64(base64);
   return text === null || text === undefined ? null : encoder.encode(text);
 }
-
-const loneSurrogate = /\p{Surrogate}/u;
 
 export function headerName(name: Uint8Array | null): string {
   if (!name) return "";
@@ -93,7 +91,7 @@ export function headerName(name: Uint8Array | null): string {
 }
 
 function unescapeName(name: string): Value {
-  const escaped = loneSurrogate.test(name) && /^[\0-\x7f\udc80-\udcff]*$/.test(name);
+  const escaped = !name.isWellFormed() && /^[\0-\x7f\udc80-\udcff]*$/.test(name);
   return escaped ? Uint8Array.from(name, (c) => c.charCodeAt(0) & 0xff) : name;
 }
 
@@ -115,10 +113,6 @@ export function encode(value: Value, { key, headers, timestamp, partition }: Rec
   return text + "\n";
 }
 
-/** Only Node.js has it. */
-const { Buffer } = globalThis as {
-  Buffer?: { from(buffer: ArrayBufferLike, offset: number, length: number): { toString(encoding: "base64"): string } };
-};
 const maxBase64Bytes = 64 << 10; // a larger value could exceed the body limit of a proxy only because of base64
 
 /**
@@ -126,10 +120,9 @@ const maxBase64Bytes = 64 << 10; // a larger value could exceed the body limit o
  * faster than decoding and escaping it.
  */
 export function encodeBuffered(value: Value, options?: RecordOptions): string {
-  if (!Buffer || !(value instanceof Uint8Array) || value.length > maxBase64Bytes) return encode(value, options);
-  const base64 = Buffer.from(value.buffer, value.byteOffset, value.length).toString("base64");
+  if (!(value instanceof Uint8Array) || value.length > maxBase64Bytes) return encode(value, options);
   const rest = options ? encode(null, options).slice('{"value":null'.length) : "}\n";
-  return `{"value_b64":"${base64}"${rest}`;
+  return `{"value_b64":"${value.toBase64()}"${rest}`;
 }
 
 /** Refuses what JSON.stringify turns into null or {}. Properties that are undefined or methods count as absent. */
@@ -155,7 +148,7 @@ function member(name: string, value: unknown): Record<string, unknown> {
   if (value === undefined || typeof value === "function") {
     throw new TypeError(`${name} has type ${typeof value}; use null for no ${name}`);
   }
-  if (typeof value === "string" && loneSurrogate.test(value)) {
+  if (typeof value === "string" && !value.isWellFormed()) {
     throw new TypeError(`${name} has an unpaired surrogate, which UTF-8 cannot represent`);
   }
   const view = value instanceof ArrayBuffer ? new Uint8Array(value) : value;
@@ -164,6 +157,6 @@ function member(name: string, value: unknown): Record<string, unknown> {
   try {
     return { [name]: exactDecoder.decode(raw) };
   } catch {
-    return { [name + "_b64"]: btoa(Array.from(raw, (b) => String.fromCharCode(b)).join("")) };
+    return { [name + "_b64"]: raw.toBase64() };
   }
 }

@@ -71,7 +71,7 @@ export async function sendWithTLS({ caFile, certFile, keyFile = certFile }: TLSO
  * and if the application has given fetch another kind of dispatcher, such as a proxy.
  */
 export function sendDirectly(otherwise: Send): Send {
-  const dispatcher = Reflect.get(globalThis, Symbol.for("undici.globalDispatcher.1")) as object | undefined;
+  const dispatcher = Reflect.get(globalThis, Symbol.for("undici.globalDispatcher.2")) as object | undefined;
   if (dispatcher?.constructor.name !== "Agent") return otherwise;
   return async (url, request) =>
     url.startsWith("http:") ? sendByNode(await load("http"), url, request) : otherwise(url, request);

@@ -1,7 +1,7 @@
 import type * as api from "./api.gen.js";
 import { type Call, noContent, postJSON, type Transport } from "./transport.js";
 
-const contentTypes = { wasm: "application/wasm", javascript: "text/javascript" };
+const contentTypes = { wasm: "application/wasm", javascript: "text/javascript", python: "text/x-python" };
 
 /** The form of a module's code. */
 export type Language = keyof typeof contentTypes;

@@ -30,3 +30,14 @@ test("a pushed module transforms records", async (t) => {
   await assert.rejects(transforms.pushModule("broken", new Uint8Array(4)), { code: "INVALID_MODULE" });
   await assert.rejects(transforms.pushModule("script", shout), /set language/);
 });
+
+test("a pushed Python script transforms records", async (t) => {
+  const { address } = await Broker.start(t);
+  const client = new Client(address, { timeout: 600_000 });
+  const script = "def transform(record, out):\n    out.keep_value([record.json().upper()])\n";
+  await client.createTopic("t");
+  await client.transforms().pushModule("shout", script, { language: "python" });
+  await client.transforms().setPipeline("t", [{ module: "shout" }]);
+  await client.produce("t", ['"é"']);
+  assert.deepEqual((await client.consume("t").poll()).map((r) => r.json()), [["É"]]);
+});
