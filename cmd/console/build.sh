@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds and tests the web console. Needs Node.js 20.19 or later.
+# Builds and tests the web console. Needs Node.js 26 or later.
 #
 #     build.sh          rebuilds dist and console.lock in core/server/console
 #     build.sh lint     checks types, lint and formatting

@@ -16,11 +16,7 @@ export default defineConfig({
     modulePreload: { polyfill: false },
     reportCompressedSize: false,
     chunkSizeWarningLimit: 700,
-    rollupOptions: {
-      onwarn(warning, warn) {
-        if (warning.code !== "MODULE_LEVEL_DIRECTIVE") warn(warning); // "use client" only matters to server rendering
-      },
-    },
+    rolldownOptions: { checks: { moduleLevelDirective: false } }, // "use client" only matters to server rendering
     license: { fileName: "licenses.md" },
   },
   server: { proxy: { "/v1": proxy, "/readyz": proxy, "/healthz": proxy } },

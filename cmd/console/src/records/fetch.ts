@@ -12,7 +12,7 @@ import {
   type Int,
   type SearchProgress,
 } from "../api";
-import { fromText, payloadOf, schemaID, toBase64, type KeyValue, type Payload } from "./payload";
+import { fromText, payloadOf, schemaID, type KeyValue, type Payload } from "./payload";
 
 export interface FetchedRecord
   extends Omit<ServedRecord, keyof KeyValue>, KeyValue, Pick<DeadLetter, "cause" | "replayed_to"> {
@@ -94,7 +94,7 @@ export async function decodeSchemas(records: FetchedRecord[], signal: AbortSigna
         continue;
       }
       if (batch.length === maxDecodeValues || bytes + payload.size > maxDecodeBytes) await flush();
-      batch.push({ base64: toBase64(payload.head), result });
+      batch.push({ base64: payload.head.toBase64(), result });
       bytes += payload.size;
     }
   }

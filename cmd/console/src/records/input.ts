@@ -1,7 +1,7 @@
 // Converts a key or value that a user has typed to the fields of a record.
 import { errorMessage, request, type EncodeResult } from "../api";
 import { isJSON } from "./json";
-import { parseHex, toBase64, type KeyValue } from "./payload";
+import { parseHex, type KeyValue } from "./payload";
 
 export const encodings = { text: "Text", json: "JSON", hex: "Hex", schema: "Schema" };
 
@@ -27,7 +27,7 @@ export function inputError({ text, encoding }: Input): string | undefined {
 
 /** The input must be valid. JSON is sent as typed, which keeps its numbers exact. */
 export async function encode(field: "key" | "value", { text, encoding, subject }: Input): Promise<KeyValue> {
-  if (encoding === "hex") return { [`${field}_b64`]: toBase64(parseHex(text) ?? new Uint8Array()) };
+  if (encoding === "hex") return { [`${field}_b64`]: parseHex(text)?.toBase64() ?? "" };
   if (encoding !== "schema") return { [field]: text };
   try {
     const { value_b64 } = await request<EncodeResult>("/v1/encode", { json: { subject, json: text } });

@@ -26,9 +26,7 @@ export function fromText(text: string, maxBytes: number): Payload {
 export function payloadOf(pair: KeyValue, field: "key" | "value", maxBytes: number): Payload | null {
   const [text, base64] = [pair[field], pair[`${field}_b64`]];
   if (base64 === undefined) return text == null ? null : fromText(text, maxBytes);
-  const binary = atob(base64.slice(0, Math.ceil(maxBytes / 3) * 4));
-  const head = new Uint8Array(Math.min(binary.length, maxBytes));
-  for (let i = 0; i < head.length; i++) head[i] = binary.charCodeAt(i);
+  const head = Uint8Array.fromBase64(base64.slice(0, Math.ceil(maxBytes / 3) * 4)).subarray(0, maxBytes);
   return { head, size: (base64.length / 4) * 3 - (base64.endsWith("==") ? 2 : Number(base64.endsWith("="))) };
 }
 
@@ -74,10 +72,6 @@ export function toHexDump(bytes: Uint8Array): string {
     lines.push(`${at.toString(16).padStart(8, "0")}  ${toHex(line).padEnd(47)}  ${ascii}`);
   }
   return lines.join("\n");
-}
-
-export function toBase64(bytes: Uint8Array): string {
-  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
 }
 
 /** Returns undefined unless the text is pairs of hexadecimal digits, with any white space. */

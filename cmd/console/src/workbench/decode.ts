@@ -8,7 +8,7 @@ const batchSize = 50;
 function framed({ value, value_b64 }: Contents): string | undefined {
   if (value_b64 !== undefined) return /^A[A-P]/.test(value_b64) ? value_b64 : undefined;
   if (!value?.startsWith("\0")) return undefined;
-  return btoa(Array.from(new TextEncoder().encode(value), (byte) => String.fromCharCode(byte)).join(""));
+  return new TextEncoder().encode(value).toBase64();
 }
 
 /** Adds the JSON of Avro, Protobuf and JSON Schema values. Values that cannot be decoded are shown as they are stored. */

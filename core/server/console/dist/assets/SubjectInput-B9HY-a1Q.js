@@ -1,1 +1,0 @@
-import{u as t,j as a}from"./index-B0Vydnj4.js";import{N as r}from"./TopicInput-OJpzH1bL.js";function o(s){const{data:e}=t("/subjects",{refresh:!1});return a.jsx(r,{...s,spellCheck:!1,names:e??[]})}export{o as S};

@@ -1,1 +1,0 @@
-import{j as t,B as r}from"./index-B0Vydnj4.js";const o={ready:["Ready","success"],loading:["Loading","warning"],stale:["Stale","warning"],over_quota:["Over quota","danger"],failed:["Failed","danger"]};function i({table:a}){const[e,n]=o[a.state]??["Unknown","warning"];return t.jsx(r,{tone:n,title:a.error,children:e})}export{i as T};

@@ -1,2 +1,0 @@
-import{j as c}from"./index-B0Vydnj4.js";function l(t){return/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(t)?t:`'${t.replaceAll("'","'\\''")}'`}function m(t,o,r=[],s=[]){const a=o.some(n=>n.startsWith("-")),i=[...r,"--server",location.origin],e=a?[i,...s,["--",...o]]:[[...o,...i],...s];return`wasmill ${t} `+e.map(n=>n.map(l).join(" ")).join(` \\
-  `)}function p({children:t}){return c.jsx("code",{children:m(t,[])})}export{p as C,l as q,m as w};

@@ -1,1 +1,0 @@
-import{X as e,W as s}from"./index-B0Vydnj4.js";function o(t,n,a){if(e([n])===e([a]))return;const r=`${t} has been changed or deleted since this dialog was opened. Close it, and check the current state.`;throw new s("VERSION_CONFLICT",r,412,!1)}export{o as e};

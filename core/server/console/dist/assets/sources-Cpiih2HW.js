@@ -1,0 +1,1 @@
+function e({topic:e,inputs:t}){return t?.map(e=>e.topic)??[e]}export{e as t};

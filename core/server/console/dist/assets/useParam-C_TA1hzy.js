@@ -1,1 +1,0 @@
-import{a4 as o,a5 as r}from"./index-B0Vydnj4.js";function u(t){const e=o()[t]??"",{base:a}=r(),s=location.pathname.slice(a.length).split("/");try{return decodeURIComponent(s.find(n=>decodeURI(n)===e)??e)}catch{return e}}export{u};

@@ -1,1 +1,0 @@
-import{ac as c,r as o}from"./index-B0Vydnj4.js";function i(e,r=""){c();const a=o.useCallback(t=>{const s=new URL(location.href);t===r?s.searchParams.delete(e):s.searchParams.set(e,t),history.replaceState(history.state,"",s)},[e,r]);return[new URLSearchParams(location.search).get(e)??r,a]}export{i as u};
