@@ -89,6 +89,7 @@ func StartIcebergScript(tools, script string, c *Catalog, store *Seaweed) (*Iceb
 // StartSpark is StartIcebergScript for tests/iceberg/testdata/Spark.java.
 func StartSpark(tools string, c *Catalog, store *Seaweed) (*IcebergScript, error) {
 	cmd := java(tools, "spark", "-Xmx1g", "-Duser.home="+store.Dir, "-Djava.io.tmpdir="+store.Dir,
+		"--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow",
 		"--add-opens=java.base/java.nio=ALL-UNNAMED", "--add-opens=java.base/sun.nio.ch=ALL-UNNAMED",
 		"--add-opens=java.base/java.lang.invoke=ALL-UNNAMED", "--add-opens=java.base/sun.util.calendar=ALL-UNNAMED", "Spark")
 	cmd.Env = []string{"SPARK_LOCAL_IP=127.0.0.1", "SPARK_LOCAL_HOSTNAME=127.0.0.1"}

@@ -47,23 +47,24 @@ public final class Spark {
     /** Converts a value to the JSON that tables.py gives it. */
     private static Object plain(Object value) {
         Map<Object, Object> members = new HashMap<>();
-        if (value instanceof Row row) {
-            for (String name : row.schema().fieldNames()) {
-                members.put(name, plain(row.getAs(name)));
+        return switch (value) {
+            case Row row -> {
+                for (String name : row.schema().fieldNames()) {
+                    members.put(name, plain(row.getAs(name)));
+                }
+                yield members;
             }
-            return members;
-        } else if (value instanceof scala.collection.Map<?, ?> map) {
-            CollectionConverters.asJava(map).forEach((key, member) -> members.put(key, plain(member)));
-            return members;
-        } else if (value instanceof scala.collection.Seq<?> list) {
-            return CollectionConverters.asJava(list).stream().map(Spark::plain).toList();
-        } else if (value instanceof byte[] bytes) {
-            return "b:" + new String(bytes, StandardCharsets.ISO_8859_1);
-        } else if (value instanceof Instant instant) {
-            return plain(LocalDateTime.ofInstant(instant, ZoneOffset.UTC)) + "Z";
-        } else if (value instanceof LocalDateTime time) {
-            return time.format(DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSSSS")).replace(".000000", "");
-        }
-        return value instanceof BigDecimal || value instanceof LocalDate ? value.toString() : value;
+            case scala.collection.Map<?, ?> map -> {
+                CollectionConverters.asJava(map).forEach((key, member) -> members.put(key, plain(member)));
+                yield members;
+            }
+            case scala.collection.Seq<?> list -> CollectionConverters.asJava(list).stream().map(Spark::plain).toList();
+            case byte[] bytes -> "b:" + new String(bytes, StandardCharsets.ISO_8859_1);
+            case Instant instant -> plain(LocalDateTime.ofInstant(instant, ZoneOffset.UTC)) + "Z";
+            case LocalDateTime time ->
+                time.format(DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSSSS")).replace(".000000", "");
+            case BigDecimal _, LocalDate _ -> value.toString();
+            case null, default -> value;
+        };
     }
 }

@@ -70,7 +70,7 @@ def read(name: str, where: str) -> dict[str, Any]:
     DUCKDB.execute(f"""ATTACH '' AS catalog (TYPE iceberg, ENDPOINT '{PROPERTIES["uri"]}',
         AUTHORIZATION_TYPE 'none', ACCESS_DELEGATION_MODE 'none')""")
     try:
-        second = DUCKDB.execute(f'FROM catalog."{namespace}"."{last}" WHERE {where}').to_arrow_table()
+        second = DUCKDB.sql(f'FROM catalog."{namespace}"."{last}" WHERE {where}').to_arrow_table()
     finally:
         DUCKDB.execute("DETACH catalog")
     partition = table.spec().partition_to_path
