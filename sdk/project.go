@@ -92,22 +92,35 @@ func (p *Project) run(ctx context.Context, out io.Writer, commands [][]string, e
 // tools are the programs of new projects: the variable that names another one, and what to do when there is none.
 var tools = map[string]struct{ variable, install string }{
 	"go":    {"GO", "get Go from https://go.dev/dl"},
-	"clang": {"CLANG", "install clang and lld, for example with: apt install clang lld"},
-	"cargo": {"CARGO", "get Rust from https://rustup.rs, then: rustup target add wasm32-wasip1"},
+	"clang": {"CLANG", "install clang and lld, for example with: apt install clang-22 lld-22"},
+	"cargo": {"CARGO", "get Rust 1.100 from https://rustup.rs, then: rustup target add wasm32-wasip1"},
 	"npm":   {"NPM", "get Node.js from https://nodejs.org"},
 	"node":  {"NODE", "get Node.js from https://nodejs.org"},
 }
 
-// findTool returns the path of a program. Distributions add the version to clang's name.
+// clangVersion is the version that new projects need.
+const clangVersion = 22
+
+// clangNames lists the names of clang, best first. Distributions add the version to the name, and their plain clang may
+// be too old for C23.
+func clangNames() (names []string) {
+	for version := 30; version >= 14; version-- {
+		names = append(names, "clang-"+strconv.Itoa(version))
+		if version == clangVersion {
+			names = append(names, "clang")
+		}
+	}
+	return names
+}
+
+// findTool returns the path of a program.
 func findTool(name string) (string, error) {
 	tool := tools[name]
 	names := []string{name}
 	if other := os.Getenv(tool.variable); tool.variable != "" && other != "" {
-		names = []string{other}
+		name, names = other, []string{other}
 	} else if name == "clang" {
-		for version := 30; version >= 14; version-- {
-			names = append(names, "clang-"+strconv.Itoa(version))
-		}
+		names = clangNames()
 	}
 	for _, n := range names {
 		if program, err := exec.LookPath(n); err == nil {
@@ -115,7 +128,7 @@ func findTool(name string) (string, error) {
 		}
 	}
 	if tool.install == "" {
-		return "", fmt.Errorf("%s is %w", names[0], ErrNoTool)
+		return "", fmt.Errorf("%s is %w", name, ErrNoTool)
 	}
-	return "", fmt.Errorf("%s is %w: %s; or name another one in %s", names[0], ErrNoTool, tool.install, tool.variable)
+	return "", fmt.Errorf("%s is %w: %s; or name another one in %s", name, ErrNoTool, tool.install, tool.variable)
 }

@@ -60,7 +60,7 @@ func TestVectors(t *testing.T) {
 func TestStack(t *testing.T) { conformance.Stack(t, guest(t, "conformance/stack.wasm")) }
 
 func TestPanic(t *testing.T) {
-	conformance.Panic(t, guest(t, "conformance/panic.wasm"), "assertion failed: wm_is_null(r->value) at conformance/panic.c:7")
+	conformance.Panic(t, guest(t, "conformance/panic.wasm"), "assertion failed: wm_is_null(r->value) at conformance/panic.c:6")
 }
 
 func TestState(t *testing.T) {

@@ -68,7 +68,7 @@ func nativeProgram(t *testing.T, example, driver string) string {
 		t.Skip("needs a C compiler")
 	}
 	program := filepath.Join(t.TempDir(), "driver")
-	cc := exec.CommandContext(t.Context(), "cc", "-I.", "-o", program, filepath.Join("examples", example, example+".c"), "-xc", "-")
+	cc := exec.CommandContext(t.Context(), "cc", "-std=c23", "-I.", "-o", program, filepath.Join("examples", example, example+".c"), "-xc", "-")
 	cc.Stdin = strings.NewReader(driver)
 	if out, err := cc.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

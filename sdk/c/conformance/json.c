@@ -13,7 +13,7 @@ static void transform(const wm_record *r, wm_out *out) {
         return;
     }
     if (wm_is_null(value)) return;
-    wm_buffer b = {0};
+    wm_buffer b = {};
     wm_write(&b, wm_str("{"));
     wm_json_write_key(&b, "value");
     wm_write(&b, value);

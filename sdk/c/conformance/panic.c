@@ -1,8 +1,7 @@
 /* A guest that fails, for the test that its reason and place arrive. */
 #include "../wasmill.h"
 
-static void transform(const wm_record *r, wm_out *out) {
-    (void)out;
+static void transform(const wm_record *r, wm_out *) {
     wm_log(WM_ERROR, wm_str("an error that it survives"));
     wm_assert(wm_is_null(r->value));
 }

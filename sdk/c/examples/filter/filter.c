@@ -6,8 +6,7 @@
 
 static wm_bytes needle;
 
-static bool init(wm_bytes config) {
-    (void)config;
+static bool init(wm_bytes) {
     needle = wm_config("contains");
     if (needle.len == 0) {
         wm_log(WM_ERROR, wm_str("the configuration needs a \"contains\" that is not empty"));

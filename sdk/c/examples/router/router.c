@@ -8,8 +8,7 @@
 
 static wm_bytes prefix;
 
-static bool init(wm_bytes config) {
-    (void)config;
+static bool init(wm_bytes) {
     prefix = wm_config("prefix");
     return true;
 }

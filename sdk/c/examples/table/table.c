@@ -3,8 +3,7 @@
 
 static wm_bytes table;
 
-static bool init(wm_bytes config) {
-    (void)config;
+static bool init(wm_bytes) {
     table = wm_config("table");
     if (wm_is_null(table)) wm_log(WM_ERROR, wm_str("the configuration needs a \"table\""));
     return !wm_is_null(table);

@@ -34,7 +34,7 @@ static void transform(const wm_record *r, wm_out *out) {
         return;
     }
     while (masked.ptr[--masked.len] != '}') continue;
-    wm_buffer b = {0};
+    wm_buffer b = {};
     wm_write(&b, masked);
     wm_json_write_key(&b, "total");
     wm_json_write_int(&b, total / 100);

@@ -37,12 +37,12 @@ static void transform(const wm_record *r, wm_out *out) {
         wm_reject(out, CODE_EMPTY, wm_str("the value is empty"));
         return;
     }
-    uint8_t *copy = NULL, masked = 0;
+    uint8_t *copy = nullptr, masked = 0;
     for (uint32_t i = 0, end; (i = wm_find_between(r->value, i, '0', '9')) < r->value.len; i = end) {
         uint32_t digits;
         end = run(r->value, i, &digits);
         if (digits >= SHORTEST && digits <= LONGEST) {
-            if (copy == NULL) {
+            if (copy == nullptr) {
                 copy = wm_alloc(r->value.len);
                 __builtin_memcpy(copy, r->value.ptr, r->value.len);
             }
@@ -50,7 +50,7 @@ static void transform(const wm_record *r, wm_out *out) {
             masked += masked < 9;
         }
     }
-    if (copy == NULL) {
+    if (copy == nullptr) {
         wm_keep(out);
         return;
     }
