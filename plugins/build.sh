@@ -13,9 +13,8 @@ toolchain_rust # sets CARGO, and installs what is missing
 "$CARGO" fetch --locked # for all targets: what runs during the build is for this one
 flags="-C target-feature=+simd128 -C link-arg=-zstack-size=65536 --cfg getrandom_backend=\"custom\""
 # wazero compiles jump tables and vectorized arithmetic poorly, and spills the values that LLVM prepares before a loop.
-# These flags need Rust 1.95 or later.
 flags="$flags -C jump-tables=no -C no-vectorize-slp -C llvm-args=-opt-disable=licm -C llvm-args=-disable-lsr"
-flags="$flags -C llvm-args=-unroll-runtime=false"
+flags="$flags -C llvm-args=-unroll-runtime=false -C llvm-args=-opt-bisect-verbose=false" # or LLVM logs every pass
 paths="--remap-path-prefix=$(dirname "$PWD")=."
 for crates in "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*; do
     paths="$paths --remap-path-prefix=$crates=crates"

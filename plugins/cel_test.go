@@ -13,6 +13,7 @@ import (
 
 func TestCEL(t *testing.T) {
 	const failed = "rejected 2: the condition failed: "
+	const wrongType = failed + "an operand has the wrong type; convert it with int(), double() or string()"
 	nested := func(n int, inner string) string { return strings.Repeat("[", n) + inner + strings.Repeat("]", n) }
 	for condition, pairs := range map[string][]string{
 		`value.id == 1234567890123456789`: {`{"id":1234567890123456789}`, "kept", `{"id":1234567890123456790}`, "dropped"},
@@ -21,6 +22,8 @@ func TestCEL(t *testing.T) {
 		`value.exists(i, i.sku == 'é')`:   {`[{"sku":"a"},{"\u0073ku":"\u00e9"}]`, "kept", `[]`, "dropped"},
 		`has(value.a) && value.a != null`: {`{"a":0}`, "kept", `{"a":null}`, "dropped", `{}`, "dropped"},
 		`value.a.matches('^x+$')`:         {`{"a":"xx"}`, "kept", `{"a":"xy"}`, "dropped"},
+		`value[0] in {'a': 1}`:            {`["a"]`, "kept", `[1.5]`, "dropped", `[true]`, "dropped", `[null]`, wrongType},
+		`double(value) < 1.0`:             {`"0"`, "kept", `"NaN"`, wrongType},
 		`matches('a', value)`:             {`"("`, failed + "an argument of matches is invalid"},
 		`int(value) > 0`:                  {`"secret"`, failed + "an argument of int is invalid"},
 		`value`:                           {`"secret"`, failed + "the result is not a boolean"},
@@ -39,6 +42,8 @@ func TestCEL(t *testing.T) {
 		`{}`:                              `give "keep" or "routes"`,
 		`{"keep":"value.a >"}`:            "is not valid CEL at line 1",
 		`{"keep":"valeu.a"}`:              "unknown variable valeu",
+		`{"keep":"matches(x, 'a')"}`:      "unknown variable x",
+		`{"keep":".value.a"}`:             "unknown variable .value",
 		`{"keep":"timestamp(value) > 0"}`: "not supported",
 		`{"routes":[{"when":"true"}]}`:    `"routes[0].to" is missing`,
 	})

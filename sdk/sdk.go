@@ -59,14 +59,14 @@ var languages = map[string]language{
 		map[string]string{"c/wasmill.h": "wasmill.h", "c/wasmill_json.h": "wasmill_json.h", "c/wasmill_test.h": "wasmill_test.h",
 			"c/wasmill_state.h": "wasmill_state.h", "c/wasmill_state_test.h": "wasmill_state_test.h",
 			"c/wasmill_table.h": "wasmill_table.h", "c/wasmill_table_test.h": "wasmill_table_test.h"},
-		"transform.c", "runs transform_test.c natively, and the cases in the module", "clang and lld (Debian: `apt install clang lld`)", "router",
+		"transform.c", "runs transform_test.c natively, and the cases in the module", "clang 22 and lld (Debian: `apt install clang-22 lld-22`)", "router",
 	},
 	"rust": {
 		map[string]string{
 			"rust/src": "wasmill-sdk/src", "rust/src/json": "wasmill-sdk/src/json", "rust/src/fields": "wasmill-sdk/src/fields",
 			"rust/derive": "wasmill-sdk/derive", "rust/derive/src": "wasmill-sdk/derive/src",
 		},
-		"src/lib.rs", "runs the tests in src/lib.rs natively, and the cases in the module", "Rust with the target wasm32-wasip1 (`rustup target add wasm32-wasip1`)", "typed",
+		"src/lib.rs", "runs the tests in src/lib.rs natively, and the cases in the module", "Rust 1.100 with the target wasm32-wasip1 (`rustup target add wasm32-wasip1`)", "typed",
 	},
 	"ts": {
 		map[string]string{

@@ -11,10 +11,10 @@ use crate::panes::Panes;
 use crate::stamp::Stamp;
 use crate::totals::Totals;
 use crate::wire::Writer;
-use crate::{closed, digits, emit, keys, Outcome, CODE_REGROUPED, CODE_TOO_MANY_TIES};
-use json::{respelled_value, Missing, Spelling};
+use crate::{CODE_REGROUPED, CODE_TOO_MANY_TIES, Outcome, closed, digits, emit, keys};
+use json::{Missing, Spelling, respelled_value};
 use std::rc::Rc;
-use wasmill::{state, Output};
+use wasmill::{Output, state};
 
 /// For plain totals. It leaves room for the window in the state's key.
 pub const MAX_GROUP: usize = state::MAX_KEY - 64;
@@ -128,10 +128,11 @@ impl Fixed {
             }
             start += advance;
         }
-        if let (Some(panes), Some(missing)) = (&mut self.panes, missing) {
-            if self.updated.len() as i64 > earlier && panes.begin(missing, group, pane, &self.updated) {
-                self.finish();
-            }
+        if let (Some(panes), Some(missing)) = (&mut self.panes, missing)
+            && self.updated.len() as i64 > earlier
+            && panes.begin(missing, group, pane, &self.updated)
+        {
+            self.finish();
         }
         outcome
     }
@@ -232,7 +233,7 @@ impl Fixed {
             }
             // The window closed under a shorter grace period.
             (None, Some((_, end))) if end <= now && end <= self.closed_through(None, now) => {
-                return Err(Outcome::Late(end))
+                return Err(Outcome::Late(end));
             }
             (None, Some((_, end))) => state::set_timer(&self.key, end + self.grace),
             _ => (),

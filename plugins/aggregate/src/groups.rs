@@ -1,6 +1,6 @@
 //! Finds numbers that belong to another array element than the group does.
 
-use json::{elements, members, Field, Fields, Found};
+use json::{Field, Fields, Found, elements, members};
 
 /// Checks records whose group may lie in an array. In `{"items":[{"sku":"a"},{"qty":5}]}`, the path `items.sku` has one
 /// match, but the quantity is not that of group `a`.

@@ -3,9 +3,9 @@
 use crate::groups::Siblings;
 use crate::layout::{Column, Layout};
 use crate::subtotals::Subtotals;
-use crate::{decimal, distinct, order, top, Refusal, CODE_UNUSABLE};
+use crate::{CODE_UNUSABLE, Refusal, decimal, distinct, order, top};
 use float::Float;
-use json::{kind, several_reason, Field, Fields, Found, Identity, Kind, CODE_NOT_JSON, CODE_SEVERAL};
+use json::{CODE_NOT_JSON, CODE_SEVERAL, Field, Fields, Found, Identity, Kind, kind, several_reason};
 use std::ops::Range;
 use std::rc::Rc;
 use wasmill::Record;

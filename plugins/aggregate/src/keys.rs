@@ -11,7 +11,7 @@
 //! | `x` | A scope's length, a key in it | The timer that continues `distinct::sweep` |
 //! | A `Mode` | A kind, the `Series`, more | See the mode's module |
 
-use crate::wire::{Reader, Writer, FOREIGN};
+use crate::wire::{FOREIGN, Reader, Writer};
 
 pub const PREFIX: &[u8; 6] = b"\xff\0agg\xff";
 /// Leaves room for the rest of the longest key.

@@ -3,7 +3,7 @@
 use crate::keys;
 use crate::subtotals::Subtotals;
 use float::Float;
-use json::{elements, kind, members, text, Field, Kind, Settings};
+use json::{Field, Kind, Settings, elements, kind, members, text};
 
 const SETTINGS: [&str; 11] = [
     "fields",

@@ -38,7 +38,7 @@ mod wire;
 use config::{Config, Windows};
 use fixed::Fixed;
 use input::Extractor;
-use json::{digits, Identity, OnInvalid, Spelling};
+use json::{Identity, OnInvalid, Spelling, digits};
 use keys::{Mode, Series};
 use late::Late;
 use layout::Layout;
@@ -47,7 +47,7 @@ use sessions::Sessions;
 use sliding::Sliding;
 use std::rc::Rc;
 use timer::Timer;
-use wasmill::{state, Bulk, Emission, Output, Part, Record, Transform};
+use wasmill::{Bulk, Emission, Output, Part, Record, Transform, state};
 
 const CODE_UNUSABLE: u16 = 2;
 const CODE_LATE: u16 = 3;
@@ -212,7 +212,7 @@ fn emit(group: &[u8], value: &[u8], end: Option<i64>, out: &mut Output) {
 }
 
 /// Totals do not fit the schema of decoded input, so they stay JSON.
-#[no_mangle]
+#[unsafe(no_mangle)]
 extern "C" fn wasmill_plain_outputs_v1() {}
 
 wasmill::transform!(Aggregate);

@@ -11,7 +11,7 @@ use crate::sliding::{ENTRY, HEAD, SEEN, SET};
 use crate::step::Step;
 use crate::timer::Timer;
 use crate::totals::Totals;
-use crate::wire::{self, Reader, Writer, FOREIGN};
+use crate::wire::{self, FOREIGN, Reader, Writer};
 use std::rc::Rc;
 use wasmill::state;
 

@@ -20,11 +20,11 @@ use crate::order::Form;
 use crate::step::Step;
 use crate::timer::Timer;
 use crate::totals::{self, Totals};
-use crate::wire::{self, Reader, Writer, FOREIGN};
-use crate::{emit, sets, Outcome};
-use json::{assign, Missing};
+use crate::wire::{self, FOREIGN, Reader, Writer};
+use crate::{Outcome, emit, sets};
+use json::{Missing, assign};
 use std::rc::Rc;
-use wasmill::{bytes::equal, state, Output};
+use wasmill::{Output, bytes::equal, state};
 
 const PANE: u8 = b'p';
 const SET: u8 = b'v';

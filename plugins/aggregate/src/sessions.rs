@@ -18,10 +18,10 @@ use crate::step::Step;
 use crate::timer::Timer;
 use crate::totals::{self, Totals};
 use crate::wire::{self, Reader, Writer};
-use crate::{distinct, emit, Outcome};
+use crate::{Outcome, distinct, emit};
 use json::Missing;
 use std::rc::Rc;
-use wasmill::{state, Output};
+use wasmill::{Output, state};
 
 const CELL: u8 = b'c';
 const SET: u8 = b'v';

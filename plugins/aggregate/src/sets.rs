@@ -6,7 +6,7 @@
 //! docs/formats/state.md has the bytes.
 
 use crate::distinct::{self, Member};
-use crate::entries::{self, set_bits, Indexed};
+use crate::entries::{self, Indexed, set_bits};
 use crate::keys;
 use crate::layout::Column;
 use crate::wire::{self, Reader, Writer};

@@ -20,9 +20,9 @@ use crate::step::Step;
 use crate::timer::Timer;
 use crate::totals::Totals;
 use crate::wire::{self, Reader, Writer};
-use crate::{distinct, emit, Outcome};
+use crate::{Outcome, distinct, emit};
 use std::rc::Rc;
-use wasmill::{state, Output};
+use wasmill::{Output, state};
 
 const CELL: u8 = b'c';
 pub const SET: u8 = b'v';

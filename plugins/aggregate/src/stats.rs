@@ -2,7 +2,7 @@
 
 use crate::rendered::Rendered;
 use crate::sum::Sum;
-use crate::wire::{Reader, Writer, FOREIGN};
+use crate::wire::{FOREIGN, Reader, Writer};
 use crate::{decimal, digits};
 use float::{Float, Rounding};
 use json::members;

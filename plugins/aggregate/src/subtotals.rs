@@ -2,7 +2,7 @@
 //! so all kinds of windows store and merge them alike.
 
 use crate::layout::Column;
-use json::{kind, plain_value, quote, Field, Kind, Settings};
+use json::{Field, Kind, Settings, kind, plain_value, quote};
 use wasmill::bytes::equal;
 
 const MAX_VALUES: usize = 32;

@@ -2,7 +2,7 @@
 
 mod number;
 
-use json::{elements, kind, quote, text, Field, Fields, Kind, OnInvalid, Settings};
+use json::{Field, Fields, Kind, OnInvalid, Settings, elements, kind, quote, text};
 use number::Number;
 use wasmill::{Output, Record, Transform};
 

@@ -3,7 +3,7 @@
 use interpreter::common::ast::operators::{EQUALS, GREATER, GREATER_EQUALS, IN, LESS, LESS_EQUALS, NOT_EQUALS};
 use interpreter::common::ast::{CallExpr, EntryExpr, Expr, IdedExpr, LiteralValue};
 use interpreter::common::functions::Function;
-use interpreter::common::types::{CelBool, CelDouble, CelInt, CelList, CelString, CelUInt, Kind, DYN_TYPE};
+use interpreter::common::types::{CelBool, CelDouble, CelInt, CelList, CelString, CelUInt, DYN_TYPE, Kind};
 use interpreter::common::value::{CowVal, Val};
 use interpreter::{Env, ExecutionError};
 use std::cmp::Ordering;
@@ -106,9 +106,12 @@ fn order(a: &dyn Val, b: &dyn Val) -> Result<Ordering, ExecutionError> {
     x.as_deref().unwrap_or(a).as_comparer().ok_or_else(|| wrong_type(a))?.compare(y.as_deref().unwrap_or(b))
 }
 
-/// A list that has an element of the value's type may also have others.
+/// A list that has an element of the value's type may also have others. A map needs a type that a key can have.
 fn is_in(value: &dyn Val, container: &dyn Val) -> Result<bool, ExecutionError> {
     let Some(list) = container.downcast_ref::<CelList>() else {
+        if !is_number(value) && !matches!(value.get_type().kind(), Kind::String | Kind::Boolean) {
+            return Err(wrong_type(value));
+        }
         return container.as_container().ok_or_else(|| wrong_type(container))?.contains(value);
     };
     let mut result = Ok(false);

@@ -5,7 +5,7 @@ use crate::term::{Term, Translator};
 use crate::{compare, patterns, variables};
 use interpreter::common::types::{CelBool, CelString};
 use interpreter::parser::Parser;
-use interpreter::{add_member_overload, add_overload, Context, Env, ExecutionError, IdedExpr, Value};
+use interpreter::{Context, Env, ExecutionError, IdedExpr, Value, add_member_overload, add_overload};
 use std::sync::Arc;
 
 /// Names that CEL defines.
@@ -25,19 +25,15 @@ impl Condition {
             let first = e.errors.first().map(|e| format!("at line {}, column {}: {}", e.pos.0, e.pos.1, e.msg));
             format!("is not valid CEL {}", first.unwrap_or_default())
         })?;
+        needs.add(&program);
         let references = program.references();
-        // Macros such as exists(x, ...) declare variables, which the library lists with the others.
-        let compact: String = text.split_whitespace().collect();
-        let known = |name: &&str| {
-            variables::NAMES.contains(name) || TYPES.contains(name) || compact.contains(&format!("({name},"))
-        };
-        if let Some(name) = references.variables().into_iter().find(|name| !known(name)) {
+        let known = |name: &&str| variables::NAMES.contains(name) || TYPES.contains(name);
+        if let Some(name) = references.variables().into_iter().find(|name| !known(name)).or(needs.absolute.as_deref()) {
             return Err(format!("has the unknown variable {name}; use {}", variables::NAMES.join(", ")));
         }
         if references.has_function("timestamp") || references.has_function("duration") {
             return Err("uses timestamp() or duration(), which are not supported; compare milliseconds".into());
         }
-        needs.add(&program);
         let term = translator.term(&program);
         compare::rewrite(&mut program);
         Ok(Condition { program, term })

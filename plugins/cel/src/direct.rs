@@ -4,12 +4,12 @@
 
 use crate::patterns;
 use crate::term::{Binary, Member, Term, Unary};
-use json::{digits, elements, members, Found, Paths};
+use json::{Found, Paths, digits, elements, members};
 use std::borrow::Cow;
 use std::cell::Cell;
 use std::cmp::Ordering;
-use wasmill::bytes::{equal, find, only, starts_with};
 use wasmill::Record;
+use wasmill::bytes::{equal, find, only, starts_with};
 
 /// Each access to a member reads its object again. The interpreter takes over after this many times the value's size.
 const MAX_READS: usize = 32;
@@ -177,7 +177,7 @@ impl<'a> Direct<'a> {
             (Binary::In, ..) => self.any(b, &mut |element| is_equal(a, element))?,
             (Binary::Arithmetic(apply, _), Value::Int(a), Value::Int(b)) => return apply(a, b).map(Value::Int),
             (Binary::Arithmetic(_, apply), Value::Double(a), Value::Double(b)) => {
-                return Some(apply(a, b)).filter(|n| n.is_finite()).map(Value::Double)
+                return Some(apply(a, b)).filter(|n| n.is_finite()).map(Value::Double);
             }
             (Binary::StartsWith, Value::Text(a), Value::Text(b)) => starts_with(a, b),
             (Binary::EndsWith, Value::Text(a), Value::Text(b)) => a.ends_with(b),
@@ -198,11 +198,7 @@ fn decode(json: &[u8]) -> Option<Value<'_>> {
         _ => digits::whole(json).map(|n| Value::Int(n as i64)).or_else(|| {
             let number = std::str::from_utf8(json).ok()?;
             let is_double = json.iter().any(|c| matches!(c, b'.' | b'e' | b'E'));
-            if is_double {
-                number.parse().ok().map(Value::Double)
-            } else {
-                number.parse().ok().map(Value::Int)
-            }
+            if is_double { number.parse().ok().map(Value::Double) } else { number.parse().ok().map(Value::Int) }
         }),
     }
 }

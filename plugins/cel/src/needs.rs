@@ -21,13 +21,15 @@ impl Need {
 /// A tree whose nodes refer to each other by their index. The first is the value itself.
 pub struct Needs {
     pub all: Vec<Need>,
+    /// A name with a leading dot. The library lists it without the dot, but cannot resolve it to a variable.
+    pub absolute: Option<String>,
     /// The names in scope, innermost last, and the parts that they stand for.
     variables: Vec<(String, Option<usize>)>,
 }
 
 impl Needs {
     pub fn new() -> Self {
-        Needs { all: vec![Need::default()], variables: vec![("value".into(), Some(0))] }
+        Needs { all: vec![Need::default()], absolute: None, variables: vec![("value".into(), Some(0))] }
     }
 
     /// Adds an expression whose whole result is used.
@@ -40,10 +42,12 @@ impl Needs {
     /// Adds what an expression reads. If its result is a part of the value, the caller adds what is read of that.
     fn part(&mut self, e: &IdedExpr) -> Option<usize> {
         match &e.expr {
+            Expr::Ident(name) if name.starts_with('.') => self.absolute = Some(name.clone()),
             Expr::Ident(name) => return self.variables.iter().rfind(|known| known.0 == *name)?.1,
             Expr::Select(select) => {
                 let object = self.part(&select.operand)?;
-                return Some(self.member(object, &select.field)).filter(|_| !select.test);
+                let member = self.member(object, &select.field);
+                return (!select.test).then_some(member);
             }
             Expr::Call(call) => return self.call(call),
             Expr::Comprehension(comprehension) => self.comprehension(comprehension),

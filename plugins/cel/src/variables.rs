@@ -4,11 +4,11 @@ use crate::compare;
 use crate::needs::{Need, Needs};
 use interpreter::common::types::{CelBool, CelInt, CelList, CelMap, CelMapKey, CelNull, CelString};
 use interpreter::common::value::Val;
-use json::{digits, elements, kind, leaves, members, text, Kind, Path, Paths};
+use json::{Kind, Path, Paths, digits, elements, kind, leaves, members, text};
 use std::borrow::Cow;
 use std::collections::HashMap;
-use wasmill::bytes::equal;
 use wasmill::Record;
+use wasmill::bytes::equal;
 
 pub const NAMES: [&str; 6] = ["value", "key", "headers", "topic", "partition", "timestamp"];
 

@@ -2,7 +2,7 @@
 
 use crate::setting::{Refusal, Setting};
 use expr::{Facts, Reads, Scope};
-use json::{elements, kind, Kind, Settings};
+use json::{Kind, Settings, elements, kind};
 
 pub struct Key {
     parts: Vec<Setting>,

@@ -4,10 +4,10 @@ mod key;
 mod setting;
 mod shape;
 
-use expr::{Facts, Scope, CODE_FAULT, MAX_BYTES, TOO_LARGE};
+use expr::{CODE_FAULT, Facts, MAX_BYTES, Scope, TOO_LARGE};
 use json::{Connect, OnInvalid, Settings};
 use key::Key;
-use setting::{Refusal, Setting, CODE_MISSING};
+use setting::{CODE_MISSING, Refusal, Setting};
 use shape::Shape;
 use wasmill::{Emission, Output, Part, Record, Transform};
 
@@ -60,7 +60,7 @@ impl Transform for Compute {
             Some("keep") => Tombstones::Keep,
             Some("drop") => Tombstones::Drop,
             Some(word) => {
-                return Err(s.error("tombstones", format!(r#"is {word:?}; it can be "rekey", "keep", "drop""#)))
+                return Err(s.error("tombstones", format!(r#"is {word:?}; it can be "rekey", "keep", "drop""#)));
             }
         };
         let (on_invalid, on_missing) = (s.choice("on_invalid", &POLICIES)?, s.choice("on_missing", &POLICIES)?);
@@ -120,7 +120,7 @@ impl Compute {
             match setting.required(facts.time(&setting.expression))? {
                 ..0 => return Err(setting.fault("the time is before 1970")),
                 time if time > r.timestamp().saturating_add(self.max_ahead) => {
-                    return Err(setting.fault(r#"the time is more than "max_ahead" after the record's timestamp"#))
+                    return Err(setting.fault(r#"the time is more than "max_ahead" after the record's timestamp"#));
                 }
                 time => new.timestamp = Some(time),
             }

@@ -1,7 +1,7 @@
 //! Reads the expressions of the configuration.
 
-use expr::{Expression, Scope, CODE_FAULT};
-use json::{kind, text, Invalid, Kind, Settings};
+use expr::{CODE_FAULT, Expression, Scope};
+use json::{Invalid, Kind, Settings, kind, text};
 
 pub const CODE_MISSING: u16 = 3;
 

@@ -1,8 +1,8 @@
 //! Writes the new value.
 
 use crate::setting::{Refusal, Setting};
-use expr::{Facts, Scope, CODE_FAULT, MAX_BYTES, TOO_LARGE};
-use json::{append, append_start, kind, quote, Found, Kind, Settings};
+use expr::{CODE_FAULT, Facts, MAX_BYTES, Scope, TOO_LARGE};
+use json::{Found, Kind, Settings, append, append_start, kind, quote};
 
 pub enum Shape {
     Unchanged,

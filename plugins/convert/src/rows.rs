@@ -84,7 +84,7 @@ impl Row {
             match raw.get(at..) {
                 None => return Err("a quote is not closed".into()),
                 Some([c, ..]) if ![self.separator, b'\r', b'\n'].contains(c) => {
-                    return Err(format!("cell {} goes on behind its closing quote", index + 1))
+                    return Err(format!("cell {} goes on behind its closing quote", index + 1));
                 }
                 _ => at += 1,
             }

@@ -1,6 +1,6 @@
 //! Writes JSON objects as CSV rows (RFC 4180).
 
-use json::{elements, is_number, kind, leaves, repeated, several_reason, text, Field, Fields, Invalid, Kind, Settings};
+use json::{Field, Fields, Invalid, Kind, Settings, elements, is_number, kind, leaves, repeated, several_reason, text};
 use wasmill::bytes::{find, only};
 
 pub enum Error {

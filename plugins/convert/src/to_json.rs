@@ -3,7 +3,7 @@
 use crate::header::{Columns, Layout};
 use crate::rows::Row;
 use encoding_rs::{Encoding, UTF_8};
-use json::{is_number, quote, Settings};
+use json::{Settings, is_number, quote};
 use std::borrow::Cow;
 use wasmill::bytes::find;
 
@@ -170,14 +170,15 @@ impl Table {
     /// Writes a data row, skips a blank row, or takes the layout from a header.
     #[inline(never)]
     fn row(&self, row: &Row, layout: &mut Option<Layout>, to: &mut Vec<u8>) -> Result<(), String> {
-        if self.header == Header::Auto && (to.is_empty() || self.in_order.width > 1) {
-            if let Some(header) = self.columns.header(row, false)? {
-                if layout.is_none() && !to.is_empty() {
-                    return Err(r#"rows with data precede the header; remove them or set "header""#.into());
-                }
-                *layout = Some(header);
-                return Ok(());
+        if self.header == Header::Auto
+            && (to.is_empty() || self.in_order.width > 1)
+            && let Some(header) = self.columns.header(row, false)?
+        {
+            if layout.is_none() && !to.is_empty() {
+                return Err(r#"rows with data precede the header; remove them or set "header""#.into());
             }
+            *layout = Some(header);
+            return Ok(());
         }
         let Layout { cells, width } = layout.as_ref().unwrap_or(&self.in_order);
         if (layout.is_some() || row.len() != *width) && !has_cells(row, 1) {
@@ -206,7 +207,7 @@ impl Table {
             Some(b',') if cell.contains(&b'.') => return Ok(false),
             Some(b',') => Cow::Owned(with_point()),
             None if separator != self.separator && cell.contains(&b',') && is_number(&with_point()) => {
-                return Err(r#"a number has a comma; set "decimal" to "," or ".""#.into())
+                return Err(r#"a number has a comma; set "decimal" to "," or ".""#.into());
             }
             _ => Cow::Borrowed(cell),
         };

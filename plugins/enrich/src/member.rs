@@ -1,6 +1,6 @@
 //! Sets a member of JSON objects.
 
-use json::{quote, Field, Fields, Found, Path, Unusable};
+use json::{Field, Fields, Found, Path, Unusable, quote};
 use std::ops::Range;
 use wasmill::Output;
 

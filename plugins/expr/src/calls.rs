@@ -2,7 +2,7 @@
 
 use crate::functions::{Clock, Function, Math, Text};
 use crate::term::{Case, Term};
-use crate::{time, Expr, Literal};
+use crate::{Expr, Literal, time};
 use float::Rounding;
 use pattern::Finder;
 use std::cmp::Ordering;
@@ -84,7 +84,7 @@ fn conditional(args: Vec<Term>) -> Result<Term, String> {
                 return Err(format!(
                     "needs a condition as argument {}, such as value.paid == true",
                     2 * cases.len() + 1
-                ))
+                ));
             }
         };
         cases.push(Case { conditions, result });

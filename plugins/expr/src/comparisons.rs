@@ -6,7 +6,7 @@ use crate::operands::LITERALS;
 use crate::parser::Parser;
 use crate::relation::{Comparison, Relation};
 use crate::term::Term;
-use crate::{calls, time, Expr, Literal, Subject, Test};
+use crate::{Expr, Literal, Subject, Test, calls, time};
 use json::digits;
 use pattern::Pattern;
 use std::cmp::Ordering::{self, Equal, Greater, Less};
@@ -51,7 +51,7 @@ impl Parser<'_> {
             ("startsWith" | "endsWith", Some(Literal::String(_))) | (_, None) => right,
             ("startsWith" | "endsWith", _) => return Err(self.expected("a string in quotes")),
             ("<" | "<=" | ">" | ">=", Some(Literal::Null | Literal::Bool(_))) => {
-                return Err(self.expected("a number or a string in quotes"))
+                return Err(self.expected("a number or a string in quotes"));
             }
             (_, Some(literal)) => self.comparable(&left, literal)?,
         };

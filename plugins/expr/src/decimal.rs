@@ -2,7 +2,7 @@
 //! computed as a `Float`. Most fit in 64 bits, which a guest computes much faster than 128.
 
 use crate::short::Short;
-use float::{power, Float, Rounding, MIN_DIGITS, PLACES};
+use float::{Float, MIN_DIGITS, PLACES, Rounding, power};
 use json::digits;
 use std::cmp::Ordering;
 use wasmill::bytes::{find, only};

@@ -5,7 +5,7 @@ use crate::scope::Facts;
 use crate::short::Short;
 use crate::term::{Case, Term};
 use crate::{Expr, Literal, Subject, Test, Truth};
-use json::{compare_numbers, digits, elements, kind, plain_text, text, Kind};
+use json::{Kind, compare_numbers, digits, elements, kind, plain_text, text};
 use std::borrow::Cow;
 use std::cmp::Ordering;
 use wasmill::bytes;

@@ -5,7 +5,7 @@ use crate::numeral;
 use crate::scope::Facts;
 use crate::term::Term;
 use crate::text;
-use crate::time::{self, Date, DAY};
+use crate::time::{self, DAY, Date};
 use crate::value::Value;
 use float::Rounding;
 use json::elements;

@@ -46,10 +46,10 @@ pub fn tokens(text: &str) -> Result<Vec<(Token, usize)>, String> {
             _ => match SIGNS.iter().find(|s| rest.starts_with(**s)) {
                 Some(sign) => (Token::Sign(sign), sign.len()),
                 None if rest.starts_with('=') => {
-                    return Err(format!("= at character {at}: values are compared with =="))
+                    return Err(format!("= at character {at}: values are compared with =="));
                 }
                 None if rest.starts_with(['&', '|', '!']) => {
-                    return Err(format!("{c} at character {at}: conditions are joined with and, or, not"))
+                    return Err(format!("{c} at character {at}: conditions are joined with and, or, not"));
                 }
                 None => return Err(format!("{c} at character {at} has no meaning")),
             },

@@ -22,7 +22,7 @@ mod tombstone;
 mod value;
 mod write;
 
-pub use scope::{Expression, Facts, Failure, Reads, Scope, CODE_FAULT, MAX_BYTES, TOO_LARGE};
+pub use scope::{CODE_FAULT, Expression, Facts, Failure, MAX_BYTES, Reads, Scope, TOO_LARGE};
 
 use json::Found;
 use pattern::Pattern;
@@ -43,11 +43,7 @@ pub enum Truth {
 impl From<bool> for Truth {
     #[inline(always)]
     fn from(holds: bool) -> Self {
-        if holds {
-            Truth::True
-        } else {
-            Truth::False
-        }
+        if holds { Truth::True } else { Truth::False }
     }
 }
 

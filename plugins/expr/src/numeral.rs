@@ -14,11 +14,6 @@ pub fn parse(text: &[u8]) -> Option<Cow<'_, [u8]>> {
     while let [b'0', b'0'..=b'9', ..] = digits {
         digits = &digits[1..];
     }
-    (digits.first().is_some_and(u8::is_ascii_digit) && is_number(digits)).then(|| {
-        if text[0] == b'-' {
-            [b"-", digits].concat().into()
-        } else {
-            digits.into()
-        }
-    })
+    (digits.first().is_some_and(u8::is_ascii_digit) && is_number(digits))
+        .then(|| if text[0] == b'-' { [b"-", digits].concat().into() } else { digits.into() })
 }

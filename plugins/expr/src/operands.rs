@@ -2,7 +2,7 @@
 
 use crate::decimal::Decimal;
 use crate::lexer::Token;
-use crate::parser::{number_of, Parser};
+use crate::parser::{Parser, number_of};
 use crate::term::Term;
 use crate::{Literal, Subject};
 use json::Path;

@@ -3,10 +3,10 @@
 //! The functions here call each other at every level of nesting, and a guest has a stack of 64 KiB. Whatever does not
 //! recurse is therefore kept out of their frames.
 
-use crate::lexer::{tokens, Token};
+use crate::lexer::{Token, tokens};
 use crate::scope::{Expression, Reads};
 use crate::term::{Operator, Term};
-use crate::{calls, Expr};
+use crate::{Expr, calls};
 use json::Path;
 
 /// How deep parentheses and nots may be nested.

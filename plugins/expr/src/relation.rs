@@ -5,7 +5,7 @@ use crate::functions::{Function, Text};
 use crate::scope::Facts;
 use crate::term::Term;
 use crate::value::Value;
-use crate::{text, Literal, Truth};
+use crate::{Literal, Truth, text};
 use json::elements;
 use pattern::Pattern;
 use std::cmp::Ordering;

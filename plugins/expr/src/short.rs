@@ -4,10 +4,10 @@
 //! Every result equals that of `Decimal`. `None` only means that the general evaluation decides, so no fault is raised here.
 
 use crate::decimal::Decimal;
-use crate::functions::{clock, Function};
+use crate::functions::{Function, clock};
 use crate::scope::Facts;
 use crate::term::{Operator, Term};
-use crate::{time, Subject};
+use crate::{Subject, time};
 use float::PLACES;
 use json::digits;
 use std::cmp::Ordering;

@@ -5,7 +5,7 @@ use crate::functions::Function;
 use crate::scope::Facts;
 use crate::short::Short;
 use crate::value::Value;
-use crate::{text, Expr, Literal, Subject};
+use crate::{Expr, Literal, Subject, text};
 use json::digits;
 
 #[repr(u32)] // a guest tests an explicit tag faster than one that the compiler has hidden in a field

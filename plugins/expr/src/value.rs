@@ -2,7 +2,7 @@
 
 use crate::decimal::Decimal;
 use crate::scope::{Expression, Facts};
-use crate::{numeral, text, time, Truth};
+use crate::{Truth, numeral, text, time};
 use json::{compare_numbers, is_number, plain_value, respelled, unquote};
 use std::cmp::Ordering;
 use wasmill::bytes::equal;

@@ -5,7 +5,7 @@ use crate::term::Term;
 use crate::value::Value;
 use crate::{Literal, Subject};
 use json::{append, append_range, quote};
-use wasmill::bytes::{find, only, Class};
+use wasmill::bytes::{Class, find, only};
 
 /// The bytes of a text that need an escape in JSON, or a check that they are UTF-8.
 const NOT_PLAIN: Class<4> = [(0, 0x1f), only(b'"'), only(b'\\'), (0x80, 0xff)];

@@ -1,8 +1,8 @@
 //! One of the two inputs: its name in results, and the key of its records.
 
-use json::{key_value, leaves, plain_value, text, Identity, Settings, Unusable};
+use json::{Identity, Settings, Unusable, key_value, leaves, plain_value, text};
 use std::borrow::Cow;
-use wasmill::{bytes::find, Record};
+use wasmill::{Record, bytes::find};
 
 pub struct Input {
     pub topic: String,

@@ -16,9 +16,9 @@ use json::OnInvalid;
 use results::Results;
 use run::{Member, Position, Status};
 use search::{Cursor, Found, Search};
-use store::{Horizon, Id, Store, MAX_JOIN_KEY, MAX_VALUE};
+use store::{Horizon, Id, MAX_JOIN_KEY, MAX_VALUE, Store};
 use timer::Timer;
-use wasmill::{bytes::equal, metric_add, state, Bulk, Output, Part, Record, Transform};
+use wasmill::{Bulk, Output, Part, Record, Transform, bytes::equal, metric_add, state};
 
 const CODE_UNUSABLE: u16 = 2;
 const CODE_LATE: u16 = 3;
@@ -341,7 +341,7 @@ impl Join {
 }
 
 /// A pair does not fit the schema of either input.
-#[no_mangle]
+#[unsafe(no_mangle)]
 extern "C" fn wasmill_plain_outputs_v1() {}
 
 wasmill::transform!(Join);

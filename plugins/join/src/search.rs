@@ -1,7 +1,7 @@
 //! Finds the stored partners of a record, in steps of a bounded size.
 
 use crate::config::Interval;
-use crate::run::{Member, Position, Run, Status, RUN_BYTES};
+use crate::run::{Member, Position, RUN_BYTES, Run, Status};
 use crate::store::{Id, Layout, Newest, Store, Stored};
 
 /// One step visits at most this many records, and ends after reading or emitting this many bytes.

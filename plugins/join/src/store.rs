@@ -4,7 +4,7 @@
 //! without a position. The others are sealed, and their keys sort by time. Most join keys have no sealed run, so that their
 //! records are found without a scan.
 
-use crate::run::{integer, Position, Run, Status, RUN_BYTES};
+use crate::run::{Position, RUN_BYTES, Run, Status, integer};
 use json::{Cache, Missing};
 use wasmill::state;
 

@@ -1,6 +1,6 @@
 //! The timers of a run. A key begins with a letter, and ends with the run's id.
 
-use crate::run::{integer, Position};
+use crate::run::{Position, integer};
 use crate::search::Cursor;
 use crate::store::Id;
 use wasmill::state;

@@ -2,17 +2,17 @@
 
 /// # Safety
 /// Both pointers must be valid for reads of `length` bytes.
-#[no_mangle]
+#[unsafe(no_mangle)]
 unsafe extern "C" fn memcmp(a: *const u8, b: *const u8, length: usize) -> i32 {
     let mut at = 0;
     while at < length {
         let (x, y) = if length >= 8 {
             let from = at.min(length - 8); // the last word overlaps bytes that are equal
             at += 8;
-            (a.add(from).cast::<u64>().read_unaligned(), b.add(from).cast::<u64>().read_unaligned())
+            unsafe { (a.add(from).cast::<u64>().read_unaligned(), b.add(from).cast::<u64>().read_unaligned()) }
         } else {
             at += 1;
-            (a.add(at - 1).read().into(), b.add(at - 1).read().into())
+            unsafe { (a.add(at - 1).read().into(), b.add(at - 1).read().into()) }
         };
         if x != y {
             let shift = (x ^ y).trailing_zeros() & !7;

@@ -1,6 +1,6 @@
 //! The JSON envelope of Kafka Connect.
 
-use wasmill::json::{members, text, Invalid};
+use wasmill::json::{Invalid, members, text};
 
 /// The members of an object that Connect's JsonConverter has written.
 #[derive(Clone, Copy)]

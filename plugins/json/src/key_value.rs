@@ -2,9 +2,9 @@
 //! testdata/keys.json. A key with a schema arrives as JSON.
 
 use crate::plain::write_string;
-use crate::{respelled, Connect};
+use crate::{Connect, respelled};
 use std::borrow::Cow;
-use wasmill::json::{elements, is_number, kind, leaves, members, text, Kind};
+use wasmill::json::{Kind, elements, is_number, kind, leaves, members, text};
 
 /// Longer JSON, and JSON that is nested more deeply, matches by its bytes.
 const MAX_BYTES: usize = 64 << 10;
@@ -57,11 +57,7 @@ fn content(json: &[u8]) -> &[u8] {
     let payload = envelope.map_or(json, |e| e.payload);
     let (mut count, mut only) = (0, payload);
     let _ = members(payload, |m| (count, only) = (count + 1, &payload[m.value])); // anything else has no members
-    if count == 1 && matches!(kind(only), Kind::String | Kind::Number) {
-        only
-    } else {
-        payload
-    }
+    if count == 1 && matches!(kind(only), Kind::String | Kind::Number) { only } else { payload }
 }
 
 fn string(json: &[u8]) -> Option<Cow<'_, [u8]>> {

@@ -1,7 +1,7 @@
 //! Gives equal arrays and objects one spelling. The broker's `shuffle.plainValue` must agree.
 
-use crate::{plain_text, respelled, Spelled, Spelling};
-use wasmill::json::{elements, kind, members, text, Invalid, Kind};
+use crate::{Spelled, Spelling, plain_text, respelled};
+use wasmill::json::{Invalid, Kind, elements, kind, members, text};
 
 /// A value that is nested more deeply keeps its spelling.
 const MAX_DEPTH: usize = 16;

@@ -1,9 +1,9 @@
 //! Builds the key that is looked up for a record.
 
-use crate::value::not_json;
 use crate::Fault;
-use expr::{Expression, Scope, CODE_FAULT};
-use json::{compact, elements, kind, quote, text, Field, Kind, Path, Settings};
+use crate::value::not_json;
+use expr::{CODE_FAULT, Expression, Scope};
+use json::{Field, Kind, Path, Settings, compact, elements, kind, quote, text};
 use std::borrow::Cow;
 use std::fmt;
 use std::ops::Range;
@@ -84,7 +84,7 @@ impl Key {
             _ => {
                 return Err(format!(
                     r#"is {name:?}; it can be "key", "value", a field such as "value.user.id", or "headers.NAME""#
-                ))
+                ));
             }
         };
         Ok(Key { source, fields, name, buffer: Vec::new() })

@@ -4,11 +4,11 @@ mod key;
 mod row;
 mod value;
 
-use json::{binary_reason, is_framed, OnInvalid, Settings, CODE_NOT_JSON};
+use json::{CODE_NOT_JSON, OnInvalid, Settings, binary_reason, is_framed};
 use key::Key;
 use row::Join;
 use value::Scanner;
-use wasmill::{table, Output, Record, Transform};
+use wasmill::{Output, Record, Transform, table};
 
 const CODE_MISSING: u16 = 3;
 const CODE_ROW: u16 = 4;
@@ -54,7 +54,7 @@ impl Transform for Lookup {
         match (&join, found == OnInvalid::Keep, missing == OnInvalid::Keep) {
             (Some(_), false, _) => return Err(r#""into" and "fields" have no effect unless "found" is "keep""#.into()),
             (None, true, true) => {
-                return Err(r#"nothing would change; give "into" or "fields", or set "missing" or "found""#.into())
+                return Err(r#"nothing would change; give "into" or "fields", or set "missing" or "found""#.into());
             }
             (None, false, false) => return Err(r#"no record would be kept; set "missing" or "found" to "keep""#.into()),
             _ => (),

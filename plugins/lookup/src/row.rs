@@ -1,7 +1,7 @@
 //! Turns a row of the table into the members that are added to a value.
 
-use crate::{Fault, CODE_ROW};
-use json::{elements, kind, members, quote, repeated, text, Field, Fields, Kind, Settings};
+use crate::{CODE_ROW, Fault};
+use json::{Field, Fields, Kind, Settings, elements, kind, members, quote, repeated, text};
 use wasmill::table;
 
 pub struct Join {

@@ -1,7 +1,7 @@
 //! Finds the key's fields in a JSON value, and replaces the members that a row sets.
 
 use crate::Fault;
-use json::{several_reason, Field, Fields, Invalid, Path, CODE_NOT_JSON, CODE_SEVERAL};
+use json::{CODE_NOT_JSON, CODE_SEVERAL, Field, Fields, Invalid, Path, several_reason};
 use std::ops::Range;
 use wasmill::{NewValue, Output};
 

@@ -1,19 +1,23 @@
 //! Finds matches and their groups. Two automata find the ends of a match, so that the slower engines read only that part.
 
-use crate::{compile, syntax, Automaton, MAX_STATE_BYTES, TOO_LARGE};
+use crate::starts::Starts;
+use crate::{Automaton, MAX_STATE_BYTES, TOO_LARGE, compile, syntax};
 use regex_automata::dfa::onepass;
 use regex_automata::hybrid::dfa::Config;
 use regex_automata::nfa::thompson::backtrack::{self, BoundedBacktracker};
 use regex_automata::nfa::thompson::pikevm::{self, PikeVM};
-use regex_automata::nfa::thompson::{self, WhichCaptures, NFA};
+use regex_automata::nfa::thompson::{self, NFA, WhichCaptures};
 use regex_automata::util::primitives::NonMaxUsize;
 use regex_automata::{Anchored, Input, MatchKind};
 use std::cell::RefCell;
 
 /// The backtracker has a bit for each state and position. Longer matches are left to the Pike VM.
 const MAX_VISITED_BYTES: usize = 64 << 10;
+/// In a text up to this length, the one-pass engine tries the first possible start before the automata search.
+const MAX_SHORT_BYTES: usize = 256;
 
 pub struct Finder {
+    starts: Option<Starts>,
     forward: Automaton,
     /// `None` if every match begins at the start of the text.
     backward: Option<Automaton>,
@@ -41,7 +45,8 @@ impl Finder {
         }
         let slots = vec![None; 2 * count + 2].into();
         let groups = Groups::new(&program).ok_or(TOO_LARGE)?.into();
-        Ok(Box::new(Finder { forward: Automaton::forward(&hir, program)?, backward, groups, slots }))
+        let starts = Starts::new(&program);
+        Ok(Box::new(Finder { starts, forward: Automaton::forward(&hir, program)?, backward, groups, slots }))
     }
 
     /// The number of the last group.
@@ -53,17 +58,23 @@ impl Finder {
     #[inline(never)]
     pub fn search(&self, text: &str, from: usize, groups: bool) -> Option<(usize, usize)> {
         let (mut slots, mut engine) = (self.slots.borrow_mut(), self.groups.borrow_mut());
+        let from = self.starts.as_ref().map_or(Some(from), |starts| starts.next(text.as_bytes(), from))?;
         let mut input = Input::new(text).range(from..);
-        let one_pass = self.backward.is_none() && matches!(*engine, Groups::OnePass(_)); // it finds the end itself
-        if !one_pass {
-            input.set_end(self.forward.end(&input)?);
+        let anchored = self.backward.is_none();
+        if matches!(*engine, Groups::OnePass(_)) && (anchored || text.len() <= MAX_SHORT_BYTES) {
+            if engine.find(&input.clone().anchored(Anchored::Yes), &mut slots).is_some() {
+                return Some((slots[0]?.get(), slots[1]?.get()));
+            } else if anchored {
+                return None;
+            }
         }
+        input.set_end(self.forward.end(&input)?);
         input.set_anchored(Anchored::Yes);
         if let Some(Automaton { dfa, states }) = &self.backward {
             input.set_start(dfa.try_search_rev(&mut states.borrow_mut(), &input).ok()??.offset());
         }
         (slots[0], slots[1]) = (NonMaxUsize::new(input.start()), NonMaxUsize::new(input.end()));
-        if groups || one_pass {
+        if groups {
             engine.find(&input, &mut slots)?;
         }
         Some((slots[0]?.get(), slots[1]?.get()))

@@ -2,12 +2,13 @@
 //! with it the time to compile one.
 
 mod finder;
+mod starts;
 mod syntax;
 
 pub use finder::Finder;
 
 use regex_automata::hybrid::dfa::{Cache, Config, DFA};
-use regex_automata::nfa::thompson::{self, WhichCaptures, NFA};
+use regex_automata::nfa::thompson::{self, NFA, WhichCaptures};
 use regex_automata::util::prefilter::Prefilter;
 use regex_automata::{Input, MatchKind};
 use regex_syntax::hir::Hir;

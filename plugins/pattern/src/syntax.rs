@@ -6,8 +6,8 @@ use regex_syntax::ast::{
     Ast, ClassAscii, ClassAsciiKind, ClassBracketed, ClassPerl, ClassPerlKind, ClassSet, ClassSetItem, Flag, Flags,
     FlagsItem, FlagsItemKind, Group, GroupKind,
 };
-use regex_syntax::hir::translate::Translator;
 use regex_syntax::hir::Hir;
+use regex_syntax::hir::translate::Translator;
 
 /// The compiler is recursive. Groups, sequences, choices and repetitions each count as a level.
 const MAX_DEPTH: u32 = 64;

@@ -1,7 +1,7 @@
 //! Finds payment card numbers by their grouping, issuer prefix, length and Luhn check digit.
 
 use crate::cursor::{before, byte, continues, digits_end, follows};
-use crate::label::{mentions, Context, Label};
+use crate::label::{Context, Label, mentions};
 use std::ops::Range;
 
 /// The card number whose first group of digits is `first`.
@@ -131,8 +131,7 @@ fn is_grouped_card(text: &[u8], at: Range<usize>, context: &Context) -> bool {
 /// Whether the text ends with the first groups of an IBAN, such as "DE89 3704 ".
 fn in_iban(head: &[u8]) -> bool {
     // Countries whose IBANs can have four numeric groups in a row.
-    const COUNTRIES: &str =
-        "AE AT BG BR CH CY CZ DE DK EE ES FI FR GB GR HR HU IE IL IS IT LT LU PL PT RO RS SA SE SI \
+    const COUNTRIES: &str = "AE AT BG BR CH CY CZ DE DK EE ES FI FR GB GR HR HU IE IL IS IT LT LU PL PT RO RS SA SE SI \
                              SK TR UA";
     let is_country = |code: &[u8]| COUNTRIES.as_bytes().chunks(3).any(|known| known.starts_with(code));
     let mut groups = head.rchunks_exact(5).take(4).take_while(|group| group[4] == b' ');

@@ -5,7 +5,7 @@ use crate::cursor::before;
 use crate::detect::Kind;
 use crate::message;
 use crate::names::is_key;
-use base64::prelude::{Engine, BASE64_STANDARD};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use json::is_binary;
 use wasmill::bytes::{find, only};
 

@@ -246,7 +246,7 @@ impl Pii {
 }
 
 /// Lets a stage without the `metrics` capability run this module. The match counters are then discarded.
-#[no_mangle]
+#[unsafe(no_mangle)]
 extern "C" fn wasmill_optional_metrics_v1() {}
 
 wasmill::transform!(Pii);

@@ -1,10 +1,10 @@
 //! Rewrites JSON and plain text without the personal data in it.
 
 use crate::cursor::digits_end;
-use crate::detect::{any_clue, clue, Detector, Kind};
-use crate::names::{is_key, Names};
+use crate::detect::{Detector, Kind, any_clue, clue};
+use crate::names::{Names, is_key};
 use crate::{binary, encoded};
-use json::{append, leaves, quote, text, Fields, Invalid, MatchCounters};
+use json::{Fields, Invalid, MatchCounters, append, leaves, quote, text};
 use std::borrow::Cow;
 use std::mem::take;
 use std::ops::Range;
@@ -75,11 +75,7 @@ impl Masker {
     #[inline(always)]
     pub fn may_match(&self, value: &[u8]) -> bool {
         let (plain, digits) = count_plain(value, 0);
-        if plain == value.len() {
-            digits >= Kind::Phone.digits()
-        } else {
-            self.may_match_long(value)
-        }
+        if plain == value.len() { digits >= Kind::Phone.digits() } else { self.may_match_long(value) }
     }
 
     /// Is `may_match` for a value with more than sixteen bytes, or with other characters.

@@ -1,6 +1,6 @@
 //! Rewrites the fields of a Protobuf message that has no schema.
 
-use crate::binary::{fields_if, Field};
+use crate::binary::{Field, fields_if};
 use crate::encoded::Masked;
 use crate::names::Numbering;
 use std::collections::BTreeMap;

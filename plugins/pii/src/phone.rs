@@ -1,7 +1,7 @@
 //! Finds phone numbers: international, North American, and any other format after a label such as "phone".
 
 use crate::cursor::{before, byte, continues, digits_end, follows, has_shape};
-use crate::label::{classify, mentions, words_before, Context, Label};
+use crate::label::{Context, Label, classify, mentions, words_before};
 use std::ops::Range;
 
 /// The phone number whose first group of digits is `first`.
@@ -13,10 +13,10 @@ pub fn find(text: &[u8], first: Range<usize>, context: &Context) -> Option<Range
         b'-' | b'.' | b'/' if before(text, at, 2).is_ascii_digit() => return None,
         _ => (),
     }
-    if first.len() == 3 || text[first.clone()] == *b"1" {
-        if let Some(found) = north_american(text, first.clone(), context) {
-            return Some(found);
-        }
+    if (first.len() == 3 || text[first.clone()] == *b"1")
+        && let Some(found) = north_american(text, first.clone(), context)
+    {
+        return Some(found);
     }
     // Reading a label is slow, so rule out short numbers, decimals and millisecond timestamps first.
     let plausible = match byte(text, first.end) {

@@ -1,7 +1,7 @@
 //! Tells a version of four numbers from an IPv4 address. In doubt it is an address.
 
 use crate::cursor::{byte, continues};
-use crate::label::{words_before, Context, Label};
+use crate::label::{Context, Label, words_before};
 use std::net::Ipv4Addr;
 use std::ops::Range;
 

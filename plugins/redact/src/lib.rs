@@ -163,7 +163,7 @@ fn remove(value: &[u8], end: usize, to: &mut NewValue) -> usize {
 }
 
 /// Lets a stage without the `metrics` capability run this module. The match counters are then discarded.
-#[no_mangle]
+#[unsafe(no_mangle)]
 extern "C" fn wasmill_optional_metrics_v1() {}
 
 wasmill::transform!(Redact);

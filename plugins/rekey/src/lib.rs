@@ -1,7 +1,7 @@
 //! Sets the key of a record from fields of its JSON value.
 
 use json::{
-    append_key_part, kind, plain_text, text, Connect, Field, Fields, Found, Invalid, Kind, OnInvalid, Settings,
+    Connect, Field, Fields, Found, Invalid, Kind, OnInvalid, Settings, append_key_part, kind, plain_text, text,
 };
 use wasmill::{Emission, Output, Part, Record, Transform};
 

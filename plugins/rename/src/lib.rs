@@ -1,6 +1,6 @@
 //! Renames fields of JSON values and preserves all other bytes.
 
-use json::{quote, Field, Fields, Found, OnInvalid, Path, Settings};
+use json::{Field, Fields, Found, OnInvalid, Path, Settings, quote};
 use wasmill::{Output, Record, Transform};
 
 const CODE_NAME_TAKEN: u16 = 2;
@@ -53,11 +53,11 @@ impl Transform for Rename {
             Err(why) => return self.on_invalid.settle(why, out),
         }
         let found = &self.members;
-        if self.names_repeat || found.iter().any(|f| f.path >= self.names.len()) {
-            if let Some(name) = collision(value, found, &self.names) {
-                let message = format!("an object would have the field {} twice", String::from_utf8_lossy(name));
-                return self.on_invalid.refuse(CODE_NAME_TAKEN, &message, out);
-            }
+        if (self.names_repeat || found.iter().any(|f| f.path >= self.names.len()))
+            && let Some(name) = collision(value, found, &self.names)
+        {
+            let message = format!("an object would have the field {} twice", String::from_utf8_lossy(name));
+            return self.on_invalid.refuse(CODE_NAME_TAKEN, &message, out);
         }
         self.value.clear();
         let mut done = 0;

@@ -1,6 +1,6 @@
 //! Makes one record of each element of a JSON array, or of each line of a text.
 
-use json::{elements, kind, leaves, Field, Fields, Found, Invalid, Kind, OnInvalid, Settings};
+use json::{Field, Fields, Found, Invalid, Kind, OnInvalid, Settings, elements, kind, leaves};
 use wasmill::{Output, Record, Transform};
 
 const CODE_NOT_AN_ARRAY: u16 = 2;

@@ -5,10 +5,10 @@
 mod entry;
 
 use entry::Entry;
-use json::{respelled_value, Identity, OnInvalid, Settings, Spelling};
+use json::{Identity, OnInvalid, Settings, Spelling, respelled_value};
 use sha2::{Digest, Sha256};
 use std::borrow::Cow;
-use wasmill::{state, Output, Record, Transform};
+use wasmill::{Output, Record, Transform, state};
 
 /// Longer identities are stored as their start and their hash, which is longer than any that is stored as it is.
 const MAX_PLAIN: usize = 128;
@@ -144,11 +144,7 @@ fn deleted_since(key: &[u8], offset: i64, another_key: bool) -> bool {
 
 #[inline(always)]
 fn shorten(id: Cow<[u8]>) -> Cow<[u8]> {
-    if id.len() > MAX_PLAIN {
-        hashed(&id).into()
-    } else {
-        id
-    }
+    if id.len() > MAX_PLAIN { hashed(&id).into() } else { id }
 }
 
 #[inline(never)]

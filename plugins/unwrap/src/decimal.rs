@@ -1,6 +1,6 @@
 //! Writes a decimal of Kafka Connect, which is a big-endian integer in two's complement and a scale, as a JSON number.
 
-use json::{kind, text, Kind};
+use json::{Kind, kind, text};
 use std::io::Write;
 
 /// With these limits, a number has at most the 1,100 characters that the broker can encode with a schema.

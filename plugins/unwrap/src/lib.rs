@@ -4,7 +4,7 @@ mod decimal;
 mod time;
 mod types;
 
-use json::{binary_reason, compact, is_framed, kind, text, Connect, Invalid, Kind, OnInvalid, Settings, CODE_NOT_JSON};
+use json::{CODE_NOT_JSON, Connect, Invalid, Kind, OnInvalid, Settings, binary_reason, compact, is_framed, kind, text};
 use types::{Mode, Refusal, Types};
 use wasmill::{Emission, Output, Part, Record, Transform};
 

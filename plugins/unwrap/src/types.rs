@@ -1,7 +1,7 @@
 //! Finds the decimals and times in a schema of Kafka Connect, and converts them in its payload.
 
 use crate::{decimal, time};
-use json::{elements, kind, members, quote, text, Kind};
+use json::{Kind, elements, kind, members, quote, text};
 use std::io::Write;
 
 /// Schemas that are nested deeper are refused.
@@ -188,7 +188,7 @@ impl Rewriter<'_> {
             _ => {
                 return self
                     .replace(t, start, end)
-                    .map_or(refuse("is not a valid value of its type, or is out of range"), Ok)
+                    .map_or(refuse("is not a valid value of its type, or is out of range"), Ok);
             }
         };
         debug_assert!(valid.is_ok(), "the envelope was checked");

@@ -4,8 +4,8 @@
 //! an invalid value, so boon decides whenever it fails.
 
 use crate::exact::INEXACT;
-use crate::rules::{Property, Rule, Rules, ARRAY, BOOLEAN, FRACTION, INTEGER, NULL, OBJECT, STRING};
-use crate::token::{self, next, FAILED};
+use crate::rules::{ARRAY, BOOLEAN, FRACTION, INTEGER, NULL, OBJECT, Property, Rule, Rules, STRING};
+use crate::token::{self, FAILED, next};
 use boon::{SchemaIndex, Schemas};
 use wasmill::bytes::{equal, starts_with};
 

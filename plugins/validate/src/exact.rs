@@ -7,7 +7,7 @@
 
 use crate::decimal::Decimal;
 use boon::{Compiler, Format};
-use serde_json::{json, Map, Number, Value};
+use serde_json::{Map, Number, Value, json};
 use std::cell::RefCell;
 use std::error::Error;
 

@@ -107,7 +107,7 @@ fn name_mistakes(error: &ValidationError, to: &mut Vec<String>) {
 }
 
 /// What boon's hash tables take their seeds from.
-#[no_mangle]
+#[unsafe(no_mangle)]
 unsafe extern "Rust" fn __getrandom_v03_custom(to: *mut u8, len: usize) -> Result<(), getrandom::Error> {
     let to = unsafe {
         to.write_bytes(0, len);

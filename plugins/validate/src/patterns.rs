@@ -1,6 +1,6 @@
 //! Tests the keyword `pattern` on the text of a value, which boon would have to decode and copy first.
 
-use pattern::{is_ascii, Pattern};
+use pattern::{Pattern, is_ascii};
 use std::cell::OnceCell;
 
 /// It is compiled at its first use, because boon has already compiled it once during initialization.

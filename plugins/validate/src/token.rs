@@ -1,6 +1,6 @@
 //! Skips strings, numbers and white space. Each function accepts only what serde_json accepts.
 
-use wasmill::bytes::{find, only, Class};
+use wasmill::bytes::{Class, find, only};
 
 /// In place of the end of a token or value that is not accepted. It lies beyond every text.
 pub const FAILED: usize = isize::MAX as usize;

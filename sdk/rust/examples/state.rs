@@ -3,7 +3,7 @@
 //! The commands are `get`, `put VALUE`, `expire TTL`, `delete`, `range TO`, `time`, `set AT` and `unset AT`. They apply
 //! to the record's key.
 
-use wasmill::{state, Output, Record, Transform};
+use wasmill::{Output, Record, Transform, state};
 
 struct Commands;
 

@@ -1,6 +1,6 @@
 //! Replaces each record's value with the row that a table has for its key, and drops records without a row.
 
-use wasmill::{table, Output, Record, Transform};
+use wasmill::{Output, Record, Transform, table};
 
 struct Join {
     table: String,

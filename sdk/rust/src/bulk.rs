@@ -41,9 +41,9 @@ macro_rules! bulk {
     () => {
         /// # Safety
         /// The broker passes memory that it got from `wasmill_alloc`.
-        #[no_mangle]
+        #[unsafe(no_mangle)]
         pub unsafe extern "C" fn wasmill_bulk_v1(ptr: *const u8, len: u32) -> u64 {
-            wasmill_module().bulk(::core::slice::from_raw_parts(ptr, len as usize))
+            wasmill_module().bulk(unsafe { ::core::slice::from_raw_parts(ptr, len as usize) })
         }
     };
 }

@@ -62,7 +62,7 @@ mod host {
 
     mod import {
         #[link(wasm_import_module = "wasmill_v1")]
-        extern "C" {
+        unsafe extern "C" {
             pub fn log(level: i32, ptr: *const u8, len: u32);
             pub fn config_get(key: *const u8, key_len: u32, buf: *mut u8, cap: u32) -> i32;
             pub fn metric_add(name: *const u8, len: u32, delta: i64);

@@ -192,28 +192,28 @@ macro_rules! transform {
             unsafe { &mut *::core::ptr::addr_of_mut!(WASMILL_MODULE) }
         }
 
-        #[no_mangle]
+        #[unsafe(no_mangle)]
         pub extern "C" fn wasmill_alloc(n: u32) -> *mut u8 {
             wasmill_module().alloc(n)
         }
 
-        #[no_mangle]
+        #[unsafe(no_mangle)]
         pub extern "C" fn wasmill_fields_v1() -> u32 {
             wasmill_module().fields()
         }
 
         /// # Safety
         /// The broker passes memory that it got from `wasmill_alloc`.
-        #[no_mangle]
+        #[unsafe(no_mangle)]
         pub unsafe extern "C" fn wasmill_init_v1(ptr: *const u8, len: u32) -> u32 {
-            wasmill_module().init(::core::slice::from_raw_parts(ptr, len as usize))
+            wasmill_module().init(unsafe { ::core::slice::from_raw_parts(ptr, len as usize) })
         }
 
         /// # Safety
         /// The broker passes memory that it got from `wasmill_alloc`.
-        #[no_mangle]
+        #[unsafe(no_mangle)]
         pub unsafe extern "C" fn wasmill_process_v1(ptr: *const u8, len: u32) -> u64 {
-            wasmill_module().process(::core::slice::from_raw_parts(ptr, len as usize))
+            wasmill_module().process(unsafe { ::core::slice::from_raw_parts(ptr, len as usize) })
         }
     };
 }

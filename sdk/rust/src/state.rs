@@ -92,12 +92,12 @@ mod host {
     use alloc::vec::Vec;
 
     #[link(wasm_import_module = "wasmill_v1")]
-    extern "C" {
+    unsafe extern "C" {
         fn state_get(key: *const u8, key_len: usize, buf: *mut u8, cap: usize) -> i32;
         fn state_put(key: *const u8, key_len: usize, value: *const u8, value_len: usize, ttl_ms: i64);
         fn state_delete(key: *const u8, key_len: usize);
         fn state_range(from: *const u8, from_len: usize, to: *const u8, to_len: usize, buf: *mut u8, cap: usize)
-            -> i32;
+        -> i32;
         fn state_time() -> i64;
         fn timer_set(key: *const u8, key_len: usize, at: i64);
         fn timer_delete(key: *const u8, key_len: usize, at: i64);
@@ -107,7 +107,7 @@ mod host {
     /// `n` must be the result of a call that writes that many bytes to the buffer if they fit.
     unsafe fn accept(n: i32, buf: &mut Vec<u8>) -> i32 {
         if n >= 0 && n as usize <= buf.capacity() {
-            buf.set_len(n as usize);
+            unsafe { buf.set_len(n as usize) }
         }
         n
     }

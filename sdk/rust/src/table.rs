@@ -38,7 +38,7 @@ mod host {
     use alloc::vec::Vec;
 
     #[link(wasm_import_module = "wasmill_v1")]
-    extern "C" {
+    unsafe extern "C" {
         fn table_get(
             table: *const u8,
             table_len: usize,

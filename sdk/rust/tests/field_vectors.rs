@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use wasmill::fields::{Bytes, Decimal, Field, Fields, Json, Origin, Time};
 use wasmill::testing::Input;
-use wasmill::{json, Fields};
+use wasmill::{Fields, json};
 
 const VECTORS: &[u8] = include_bytes!("../../spec/field-vectors.json");
 

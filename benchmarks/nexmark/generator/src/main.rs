@@ -4,11 +4,11 @@
 //! first, and the end markers last. The crate seeds each event with its number, so runs repeat.
 
 use std::error::Error;
-use std::io::{stdout, BufWriter, Write};
+use std::io::{BufWriter, Write, stdout};
 
+use nexmark::EventGenerator;
 use nexmark::config::NexmarkConfig;
 use nexmark::event::{Auction, Bid, Event, Person};
-use nexmark::EventGenerator;
 use serde_json::to_string;
 
 /// 2025-01-06T23:58:00Z, so that a run of over two minutes has two days.

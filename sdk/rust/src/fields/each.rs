@@ -1,7 +1,7 @@
 //! Transforms that work on declared fields.
 
 use super::{Declaration, Field, Fields, Frame, NewFrame};
-use crate::{Emission, Output, Part, Record, Transform, ALL, VALUE};
+use crate::{ALL, Emission, Output, Part, Record, Transform, VALUE};
 use alloc::string::String;
 use core::marker::PhantomData;
 
@@ -97,7 +97,7 @@ impl<T: Each> Transform for Typed<T> {
 #[cfg(target_arch = "wasm32")]
 fn declare_fields(declaration: &[u8]) {
     #[link(wasm_import_module = "wasmill_v1")]
-    extern "C" {
+    unsafe extern "C" {
         fn declare_fields(ptr: *const u8, len: u32);
     }
     unsafe { declare_fields(declaration.as_ptr(), declaration.len() as u32) } // the broker only reads it

@@ -5,7 +5,7 @@
 //! relative to the shape. Shapes are stored as a trie of steps. A step is up to 16 literal bytes and what follows them.
 
 use super::paths::Found;
-use super::scan::{at, is_bad, long_string, scalar, short_number, space, value, SPECIAL};
+use super::scan::{SPECIAL, at, is_bad, long_string, scalar, short_number, space, value};
 use crate::block::Block;
 use crate::bytes::only;
 use alloc::{boxed::Box, vec, vec::Vec};
@@ -215,7 +215,7 @@ fn primitive(text: &[u8], i: usize, first: Block, second: Block) -> Option<usize
     let quotes = first.matches([only(b'"')]);
     let end = if quotes & 1 != 0 {
         let special = (first.matches(SPECIAL) | second.matches(SPECIAL) << 16) & !1;
-        if special & special.wrapping_neg() & (quotes | second.matches([only(b'"')]) << 16) != 0 {
+        if special.isolate_lowest_one() & (quotes | second.matches([only(b'"')]) << 16) != 0 {
             return Some(i + special.trailing_zeros() as usize + 1);
         }
         long_string(text, i)

@@ -1,7 +1,7 @@
 //! Compares searches by shape with the parser, which a new `Paths` uses for its first text.
 
 use super::*;
-use crate::json::{is_number, Path, Paths};
+use crate::json::{Path, Paths, is_number};
 use alloc::{format, string::String};
 
 struct Random(u64);
