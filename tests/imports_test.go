@@ -11,7 +11,7 @@ import (
 )
 
 // leaves know nothing of the rest.
-var leaves = []string{"core/errcode", "core/metadata/flow", "core/record", "raftstore/vfs"}
+var leaves = []string{"core/errcode", "core/metadata/flow", "core/record", "core/record/rawjson", "raftstore/vfs"}
 
 // sharedInCore may be imported by every package of core that the order of subjects allows.
 var sharedInCore = []string{
@@ -108,7 +108,7 @@ var layers = map[string][]string{
 	"wasm/script":      {"wasm/javascript", "wasm/python"},
 
 	"core/metadata/immutable":      nil,
-	"core/metadata":                {"core/errcode", "core/metadata/flow", "core/metadata/immutable", "wasm/abi"}, // the rules for stages and names
+	"core/metadata":                {"core/errcode", "core/metadata/flow", "core/metadata/immutable", "core/record/rawjson", "wasm/abi"}, // the rules for stages and names
 	"core/cluster/placement":       {"core/metadata"},
 	"core/storage/replica":         with(leaves, "raftstore"),
 	"core/cluster/controller":      with(leaves, "raftstore", "core/metadata", "core/cluster/placement", "core/storage/replica"),

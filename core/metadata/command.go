@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/record/rawjson"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
@@ -367,9 +368,7 @@ func strict(data []byte, to any) error {
 // marshal is compact JSON without HTML's escapes.
 func marshal(v any) ([]byte, error) {
 	var buf bytes.Buffer
-	enc := json.NewEncoder(&buf)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(v); err != nil {
+	if err := rawjson.Write(&buf, v); err != nil {
 		return nil, err
 	}
 	return bytes.TrimSuffix(buf.Bytes(), []byte{'\n'}), nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/record/rawjson"
 	"github.com/wasmill/wasmill/raftstore/peer"
 )
 
@@ -35,9 +36,7 @@ func (c *Controller) Serve(ctx context.Context, entry []byte) ([]byte, error) {
 	result, err := c.serve(ctx, entry)
 	answer := served{Image: c.Image().Version(), Result: result, Error: errcode.From(err)}
 	var out bytes.Buffer
-	enc := json.NewEncoder(&out)
-	enc.SetEscapeHTML(false) // the configurations of stages keep their bytes
-	if err := enc.Encode(answer); err != nil {
+	if err := rawjson.Write(&out, answer); err != nil {
 		return nil, errcode.New(errcode.Unknown, "handle a forwarded metadata command: %w", err)
 	}
 	return out.Bytes(), nil

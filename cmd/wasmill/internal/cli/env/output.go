@@ -2,6 +2,7 @@ package env
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/core/record/rawjson"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -24,10 +26,7 @@ func (a *Env) Output(v any, human func(io.Writer) error) error {
 }
 
 func (a *Env) OutputJSON(v any) error {
-	enc := json.NewEncoder(a.Out)
-	enc.SetEscapeHTML(false)
-	enc.SetIndent("", "  ")
-	return enc.Encode(v)
+	return rawjson.Write(a.Out, v, jsontext.WithIndent("  "))
 }
 
 // Say prints on standard error what was done, for people; with --json it prints nothing.

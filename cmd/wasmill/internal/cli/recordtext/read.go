@@ -3,13 +3,13 @@ package recordtext
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/record/rawjson"
 	"github.com/wasmill/wasmill/core/record/recordjson"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
@@ -18,9 +18,7 @@ import (
 func Parse(r client.JSONRecord) (Input, error) {
 	r.Partition = nil
 	var text bytes.Buffer
-	enc := json.NewEncoder(&text)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(r); err != nil {
+	if err := rawjson.Write(&text, r); err != nil {
 		return Input{}, err
 	}
 	return NewReader().Read(text.Bytes(), 1)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
+	"github.com/wasmill/wasmill/core/record/rawjson"
 	"github.com/wasmill/wasmill/core/record/recordjson"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
@@ -106,7 +107,5 @@ func appendMember(dst []byte, text json.RawMessage, binary []byte) []byte {
 }
 
 func WriteJSONLine(w *bufio.Writer, v any) error {
-	enc := json.NewEncoder(w)
-	enc.SetEscapeHTML(false)
-	return enc.Encode(v)
+	return rawjson.Write(w, v)
 }

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"encoding/json"
 	"log/slog"
 	"strconv"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/guard/admission"
+	"github.com/wasmill/wasmill/core/record/rawjson"
 )
 
 // Response builds the response to a request. It owns the memory that the response points to until the call closes.
@@ -123,9 +123,7 @@ func (r *Response) extendWriteDeadline(n int) {
 // JSON answers with v as JSON.
 func (r *Response) JSON(status int, v any) error {
 	out := r.Buffer(0)
-	enc := json.NewEncoder((*bufferWriter)(out))
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(v); err != nil {
+	if err := rawjson.Write((*bufferWriter)(out), v); err != nil {
 		return errcode.New(errcode.Unknown, "encode response: %w", err)
 	}
 	if r.http.IsGet() && len(out.B) > uncountedText { // other methods have taken effect and cannot be refused
