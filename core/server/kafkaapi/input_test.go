@@ -47,7 +47,9 @@ func TestBadInputClosesOnlyItsConnection(t *testing.T) {
 	n := kafkatest.Start(t, kafkatest.Options{Kafka: kafkaapi.Options{StallTimeout: time.Hour}}).Nodes[0]
 	bystander := n.Dial()
 	const acks, maxCount = "\xff\xff\x00\x01\x00\x00\x00\x00", "\xff\xff\xff\xff\x0f"
+	echoed := kafkatest.Overlong{Request: &kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: []string{kafkatest.LongestString}}}
 	for name, input := range map[string][]byte{
+		"overlong string":   kmsg.NewRequestFormatter().AppendRequest(nil, echoed, 1),
 		"HTTP":              []byte("GET / HTTP/1.1\r\n\r\n"),
 		"TLS":               []byte("\x16\x03\x01\x02\x00\x01"),
 		"empty frame":       {0, 0, 0, 0},

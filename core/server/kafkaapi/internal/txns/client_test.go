@@ -164,6 +164,10 @@ func TestTimeoutAbortsAndTheProducerRecovers(t *testing.T) {
 			t.Error("the transaction is committed after its timeout")
 		}
 		replicatest.Await(t, "the producer commits again", func() bool { // a slow machine may time out once more
+			if g.keepsEpoch { // franz-go takes the end of its epoch for a fence, as it does with Apache Kafka
+				c.Close()
+				c = g.producer(kgo.TransactionTimeout(time.Second))
+			}
 			_ = c.EndTransaction(t.Context(), kgo.TryAbort) // there may be nothing to abort
 			return g.begin(c, "3") == nil && c.EndTransaction(t.Context(), kgo.TryCommit) == nil
 		})

@@ -3,7 +3,6 @@ package txns_test
 import (
 	"context"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -285,9 +284,12 @@ func TestInitAndFencingByVersion(t *testing.T) {
 	old.ProducerID = -5
 	wantCode(t, old.end(5, true), kerr.InvalidProducerIDMapping)
 
-	for _, id := range []string{"", "\xff", strings.Repeat("x", 1<<15)} {
+	for _, id := range []string{"", "\xff"} {
 		wantCode(t, p.init(func(q *kmsg.InitProducerIDRequest) { q.TransactionalID = &id }), kerr.InvalidRequest)
 	}
+	long := kmsg.NewPtrInitProducerIDRequest()
+	long.Version, long.TransactionalID, long.TransactionTimeoutMillis = 4, &kafkatest.LongestString, 600_000
+	wantCode(t, kafkatest.Ask[*kmsg.InitProducerIDResponse](p.conn, kafkatest.Overlong{Request: long}).ErrorCode, kerr.InvalidRequest)
 	wantCode(t, p.init(func(q *kmsg.InitProducerIDRequest) { q.ProducerID = 1 }), kerr.InvalidRequest)
 	wantCode(t, p.init(func(q *kmsg.InitProducerIDRequest) { q.TransactionTimeoutMillis = 900_001 }),
 		kerr.InvalidTransactionTimeout)

@@ -307,7 +307,9 @@ func (c *conn) start(a *API, r *Request, finish Finish) {
 				return err
 			}
 			var frame []Segment
-			frame, sent = encode(r, resp)
+			if frame, sent = encode(r, resp); frame == nil {
+				return fmt.Errorf("the response to %s would have a string of more than 32767 bytes", a.Key.Name())
+			}
 			return errors.Join(err, c.send(frame))
 		})
 		<-previous

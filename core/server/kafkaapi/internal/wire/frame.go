@@ -54,7 +54,7 @@ type Segment struct {
 	FileSize int
 }
 
-// encode returns the frame of a response.
+// encode returns the frame of a response, or nil if one of its strings is too long for the protocol.
 func encode(r *Request, resp kmsg.Response) (frame []Segment, size int) {
 	forVersion(resp, r.Version)
 	if t, ok := resp.(kmsg.SetThrottleResponse); ok && r.throttled > 0 {
@@ -68,6 +68,9 @@ func encode(r *Request, resp kmsg.Response) (frame []Segment, size int) {
 		frame = s.Segments(head)
 	} else {
 		frame = []Segment{{Bytes: resp.AppendTo(head)}}
+	}
+	if frame[0].Bytes == nil {
+		return nil, 0
 	}
 	for _, segment := range frame {
 		size += len(segment.Bytes) + segment.FileSize
