@@ -143,7 +143,7 @@ docs-test: test-binary ## run the examples of the manual and of --help; needs ba
 interop-test: test-binary ## test with nginx and with the Java client of Apache Kafka; needs nginx, a JDK and Maven
 	$(WITH_BINARY) WASMILL_TEST_NGINX=$$(command -v nginx || echo /usr/sbin/nginx) \
 		$(GO) test -count=1 -run '^TestNginx' ./tests/e2e
-	mvn -B -q -f core/record/testdata/java/pom.xml dependency:copy-dependencies -DoutputDirectory=$(TOOLS)/kafka-jars
+	mvn -B -q -f core/record/testdata/java/pom.xml validate dependency:copy-dependencies -DoutputDirectory=$(TOOLS)/kafka-jars
 	WASMILL_TEST_KAFKA_JARS=$(TOOLS)/kafka-jars $(GO) test -count=1 -run '^TestJava' ./core/record
 
 kafka-test: test-binary ## test with Kafka clients and programs; needs Linux, a JDK, Maven, Python and Node.js
