@@ -246,10 +246,10 @@ func TestSurfaceChangesAreDetected(t *testing.T) {
 		from, to, want string
 	}{
 		{cli, "--server", "--broker", "flag wasmill topic list --server VALUE"},
-		{cli, "--json ", "--json style ", "flag wasmill topic list --json"},
+		{cli, "--json[=true|false]", "--json style", "flag wasmill topic list --json"},
 		{cli, "list, ls", "list", "command wasmill topic list alias ls"},
 		{http, `"/v1/fetch"`, `"/v2/fetch"`, "route POST /v1/fetch"},
-		{http, `"cluster_id"`, `"id"`, "route GET /v1/cluster response .cluster_id"},
+		{http, `"cluster_id"`, `"cluster_key"`, "route GET /v1/cluster response .cluster_id"},
 		{scrape, "wasmill_group_lag", "wasmill_lag", "metric wasmill_group_lag gauge"},
 		{scrape, "budget=", "pool=", "metric wasmill_memory_limit_bytes label budget"},
 		{abi, "ttl: i64", "ttl: i32", "function state_put (i32, i32, i32, i32, i64)"},

@@ -44,7 +44,7 @@ func Headers(place abi.Place, name string, id uint64, passed []metadata.Stage) (
 // fingerprint identifies the effect of a stage on the records that it passes on. It covers the names of secrets, not
 // their values.
 func fingerprint(s metadata.Stage) string {
-	settings := fmt.Appendf(nil, "%d %t %t %s", s.Version, s.Decode, s.OnError == abi.OnErrorSkip, s.Config)
+	settings := fmt.Appendf(nil, "%d %t %t %s", s.Version, s.Decode, s.OnError == abi.OnErrorSkip, []byte(s.Config))
 	if s.Encode != "" { // without the schema id, so that a letter still resumes after its schema has evolved
 		settings = fmt.Appendf(settings, " %q", s.Encode)
 	}
