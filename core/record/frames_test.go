@@ -76,8 +76,8 @@ func frameSamples(t *testing.T) (portable, goOnly map[string]Batch) {
 		"lz4 skippable":     framed(plain, CodecLZ4, skippable, frame),
 		"lz4 concatenated":  framed(plain, CodecLZ4, pack(CodecLZ4, head), pack(CodecLZ4, tail)),
 		"lz4 ends in match": framed(plain, CodecLZ4, frame[:7], []byte{byte(len(endsInMatch)), 0, 0, 0}, endsInMatch, tail[:4]),
-		"snappy S2":         framed(plain, CodecSnappy, s2.Encode(nil, all)),
-		"snappy framed S2":  framed(plain, CodecSnappy, xerial(1, s2.Encode(nil, all))),
+		"snappy S2":         framed(plain, CodecSnappy, s2.Encode(nil, all)),            //nolint:staticcheck // the format that must be refused
+		"snappy framed S2":  framed(plain, CodecSnappy, xerial(1, s2.Encode(nil, all))), //nolint:staticcheck // the format that must be refused
 		"zstd later window": framed(plain, CodecZstd, pack(CodecZstd, all), emptyZstd(18)),
 	}
 }
