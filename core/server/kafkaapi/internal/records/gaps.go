@@ -66,11 +66,14 @@ func (f *fetching) closeGap(i int, s broker.Slice) {
 	switch {
 	case f.style == withMarker:
 		if s.Gap {
+			if last := lastBatch(s.Batches); last != nil && last.NextOffset() >= s.Next {
+				setLastOffset(last, s.Next-2) // franz-go refuses a marker that overlaps a batch
+			}
 			out.RecordBatches = append(out.RecordBatches, gapMarker(s.Next-1, s.GapEpoch)...)
 		}
 	case len(s.Batches) > 0:
 		if s.Gap {
-			extendLastBatch(s.Batches, s.Next-1)
+			setLastOffset(lastBatch(s.Batches), s.Next-1)
 		}
 	case s.Next > asked.offset:
 		if f.gaps == nil {
@@ -90,16 +93,17 @@ func gapMarker(offset int64, leaderEpoch int32) record.Batch {
 	return b
 }
 
-// extendLastBatch makes the last of some valid batches end at an offset, as if compaction had removed its last records.
-func extendLastBatch(batches []byte, lastOffset int64) {
-	const checksumAt, attributesAt, lastOffsetDeltaAt = 17, 21, 23 // see docs/formats/record-batch.md
-	var last record.Batch
-	for b, err := range record.All(batches) {
-		if err != nil {
-			return
-		}
+// lastBatch returns the last of some valid batches, or nil.
+func lastBatch(batches []byte) (last record.Batch) {
+	for b := range record.All(batches) {
 		last = b
 	}
+	return last
+}
+
+// setLastOffset makes a batch end at an offset that is not before its last record.
+func setLastOffset(last record.Batch, lastOffset int64) {
+	const checksumAt, attributesAt, lastOffsetDeltaAt = 17, 21, 23 // see docs/formats/record-batch.md
 	binary.BigEndian.PutUint32(last[lastOffsetDeltaAt:], uint32(min(lastOffset-last.BaseOffset(), math.MaxInt32)))
 	binary.BigEndian.PutUint32(last[checksumAt:], crc32.Checksum(last[attributesAt:], crc32.MakeTable(crc32.Castagnoli)))
 }

@@ -94,6 +94,29 @@ func TestClientsThatDeliverMarkersGetNone(t *testing.T) {
 	}
 }
 
+func TestAGapMarkerOverlapsNoBatch(t *testing.T) {
+	t.Parallel()
+	for name, prepare := range map[string]func(*fixture){
+		"seen": (*fixture).putView, "orders": func(f *fixture) { f.setPipeline("", "") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := start(t)
+			prepare(f)
+			f.write(batch("k0", "d", "d"), 0)
+			var spans [][2]int64
+			for b, err := range record.All(f.fetch(fetchRequest(name, 0))[0].RecordBatches) {
+				must(t, err)
+				if spans = append(spans, [2]int64{b.BaseOffset(), b.NextOffset()}); !b.IsControl() {
+					must(t, b.Validate(record.StoredLimits()))
+				}
+			}
+			if len(spans) != 2 || spans[0][1] > 2 || spans[1] != [2]int64{2, 3} {
+				t.Errorf("the batches of %s span %v", name, spans)
+			}
+		})
+	}
+}
+
 func TestKafkaGoWaitsForARecord(t *testing.T) {
 	f := start(t)
 	f.putView()
