@@ -95,8 +95,10 @@ func gapMarker(offset int64, leaderEpoch int32) record.Batch {
 
 // lastBatch returns the last of some valid batches, or nil.
 func lastBatch(batches []byte) (last record.Batch) {
-	for b := range record.All(batches) {
-		last = b
+	for b, err := range record.All(batches) {
+		if err == nil {
+			last = b
+		}
 	}
 	return last
 }
