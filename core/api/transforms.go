@@ -242,6 +242,12 @@ const IdleTimeoutOff = -1
 // IdleTimeoutAuto is the default IdleTimeoutMS: 30 seconds, but on a quiet input only if the broker has set its timestamps.
 const IdleTimeoutAuto = -2
 
+// The values of DerivationSpec.Reads.
+const (
+	ReadsEvents = "events" // Each record counts once, and forever.
+	ReadsRows   = "rows"   // A record replaces everything that its key has contributed, and a tombstone removes it.
+)
+
 // DerivationSpec is the body of PUT /v1/derivations/{derivation}.
 type DerivationSpec struct {
 	Topic string `json:"topic" schema:"optional"` // The source topic. With inputs, it is absent or the first of them.
@@ -256,6 +262,9 @@ type DerivationSpec struct {
 	// applies to a whole input only if the broker has set its timestamps. If absent or 0, an existing derivation keeps its
 	// value and a new one gets -2.
 	IdleTimeoutMS int64 `json:"idle_timeout_ms,omitempty" schema:"min=-2 max=31536000000"`
+	// Whether a record is an event, or the new version of the row with its key. If absent, the broker chooses rows where
+	// events would give wrong results. Only a rebuild changes it.
+	Reads string `json:"reads,omitempty" schema:"enum=rows|events"`
 }
 
 // DerivationChange is the body of PATCH /v1/derivations/{derivation}. Omitted fields are unchanged.
@@ -322,6 +331,12 @@ type Derivation struct {
 	FailingSince time.Time `json:"failing_since,omitzero"`
 	// As in DerivationSpec. Absent in a derivation that predates the setting.
 	IdleTimeoutMS int64 `json:"idle_timeout_ms,omitempty"`
+	// As in DerivationSpec.
+	Reads string `json:"reads,omitempty" schema:"enum=rows|events"`
+	// It reads events, although its definition does not say so.
+	ReadsByDefault bool `json:"reads_by_default,omitempty"`
+	// It reads a table as events by default, so changed and deleted rows leave wrong results. A rebuild corrects that.
+	MisreadsRows bool `json:"misreads_rows,omitempty"`
 	// Present if records pass through an internal topic that brings their groups together.
 	Repartition *Repartition `json:"repartition,omitempty"`
 	// A group can be in several source partitions, each with its own state. A replay repartitions the derivation.

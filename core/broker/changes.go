@@ -23,6 +23,11 @@ func (a *assembly) commit(ctx context.Context, c metadata.Command) (metadata.Res
 	if err := a.fresh.Refresh(ctx); err != nil {
 		return metadata.Result{}, err
 	}
+	mixed := ctx.Value(allowMixedKey{}) != nil
+	if put, ok := c.(metadata.PutDerivation); ok && put.Rows != nil {
+		put.Mixed = mixed
+		c = put
+	}
 	draft := &deploy.Draft{Image: a.meta.Image()}
 	if err := draft.Add(c); err != nil {
 		return metadata.Result{}, err
@@ -30,7 +35,7 @@ func (a *assembly) commit(ctx context.Context, c metadata.Command) (metadata.Res
 	if err := a.checker.RefuseMistakes(ctx, draft.Image, draft.Staged()); err != nil {
 		return metadata.Result{}, err
 	}
-	if ctx.Value(allowMixedKey{}) != nil {
+	if mixed {
 		return a.changes.Serve(ctx, c, "")
 	}
 	return a.deployments.Change(ctx, cmp.Or(auth.PrincipalOf(ctx), auth.Anonymous), access.Deployments{Guard: a.guard}, draft)

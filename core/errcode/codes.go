@@ -111,6 +111,7 @@ const (
 	TopicRestoring            Code = 1046
 	DeploymentBlocked         Code = 1047
 	UnknownRow                Code = 1048
+	RebuildRequired           Code = 1049
 )
 
 // Info is what the table says about a code.
@@ -244,6 +245,8 @@ var table = []Info{
 	{DeploymentBlocked, "DEPLOYMENT_BLOCKED", false, http.StatusConflict,
 		"A record would pass parts of both the old and the new flow, so nothing was switched. The response names the step."},
 	{UnknownRow, "UNKNOWN_ROW", false, http.StatusNotFound, "The table has no row with this key, or the view does not show it."},
+	{RebuildRequired, "REBUILD_REQUIRED", false, http.StatusConflict,
+		"The derivation cannot make this change in place, because results of the rows that it has read would stay wrong. Rebuild it."},
 }
 
 // Info is the code's row of the table. A code that the table lacks, as one sent by a newer broker,

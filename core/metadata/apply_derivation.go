@@ -106,20 +106,29 @@ func (c AlterDerivation) apply(next *Image, at time.Time) (Result, error) {
 		if _, err := ParseStart(c.StartFrom); err != nil {
 			return Result{}, err
 		}
-		next.forgetShuffle(old)
-		if d.FirstID == 0 && next.AgreedVersion() >= WatermarkVersion {
-			d.FirstID = old.ID
+		if d.OnRows() {
+			return Result{}, refuseInPlace(d.Name, "it reads rows, and a replay would not delete the results of rows that are gone")
 		}
-		d.ID, d.Version, d.StartFrom, d.Retired = next.nextDerived, next.count(countDerivation, c.Name), c.StartFrom, nil
-		d.SourcePartitions, d.Removed, d.Skips, d.OrderedLate = next.topics.Get(d.Topic).Partitions, nil, nil, false
-		next.nextDerived++
-		d.beginInputs(next)
+		d.StartFrom = c.StartFrom
+		next.restart(old, &d, at)
 		if err := next.replayShuffle(c.Grouping, old, &d); err != nil {
 			return Result{}, err
 		}
 	}
 	next.putDerivation(&d)
 	return Result{Changed: true, Derivation: &d}, nil
+}
+
+// restart gives d, a copy of old, a new id and version, so that it has no positions and no state. The caller sets its Shuffle.
+func (i *Image) restart(old, d *Derivation, at time.Time) {
+	i.forgetShuffle(old)
+	if d.FirstID == 0 && i.AgreedVersion() >= WatermarkVersion {
+		d.FirstID = old.ID
+	}
+	d.ID, d.Version, d.Retired, d.UpdatedAt = i.nextDerived, i.count(countDerivation, d.Name), nil, at
+	d.SourcePartitions, d.Removed, d.Skips, d.OrderedLate = i.topics.Get(d.Topic).Partitions, nil, nil, false
+	i.nextDerived++
+	d.beginInputs(i)
 }
 
 // HaltDerivation pauses a derivation whose module does not come to an end. It does nothing if the derivation has been deleted,

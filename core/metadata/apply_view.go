@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -119,12 +120,13 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 	if d.IdleTimeoutMS, err = c.idleTimeout(source, old); err != nil {
 		return Result{}, err
 	}
-	if err := d.checkLoop(next); err != nil {
+	d.Reading, err = c.reading(old)
+	if err := cmp.Or(err, d.checkLoop(next)); err != nil {
 		return Result{}, err
 	}
 	if old != nil {
 		if SameStages(current, stages) && old.IdleTimeoutMS == d.IdleTimeoutMS {
-			return Result{Derivation: old}, nil
+			return next.nameReading(old, d.Reading), nil
 		}
 		if d.Retired, err = c.retire(old); err != nil {
 			return Result{}, err
@@ -139,7 +141,7 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 		}
 	}
 	d.Version = next.count(countDerivation, c.Name)
-	if err := next.updateShuffle(c.Grouping, old, d, current); err != nil {
+	if err := c.group(next, old, d, current); err != nil {
 		return Result{}, err
 	}
 	next.putDerivation(d)

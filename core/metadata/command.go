@@ -114,6 +114,11 @@ type PutDerivation struct {
 	Grouping *Grouping `json:"grouping,omitempty"`
 	// Inputs are as in Derivation.
 	Inputs []Input `json:"inputs,omitempty"`
+	// Reading is as in Derivation. If it is empty, an existing derivation keeps its value. On rows, Rows replaces Grouping, and
+	// Mixed lets stateless stages change although the rows that they have read keep their old results.
+	Reading string       `json:"reads,omitempty"`
+	Rows    *RowGrouping `json:"rows,omitempty"`
+	Mixed   bool         `json:"mixed,omitempty"`
 
 	NewTopics NewTopics `json:"new_topics,omitempty"`
 }
@@ -252,7 +257,7 @@ func (c PutDerivation) kind() (string, int) {
 		since(9, c.IdleTimeoutMS != 0 || c.DefaultIdleTimeoutMS != 0 || len(c.Stateful) > 0 || pausesOrIdentifies(c.Stages)),
 		since(10, needsTableVersion(c.Stages)),
 		since(11, c.Grouping != nil || prunes(c.Stages) || slices.ContainsFunc(c.Stages, func(s Stage) bool { return s.KeepsKeys })),
-		since(12, len(c.Inputs) > 0), since(13, len(c.Restart) > 0), since(14, c.hasTimeDefaults()),
+		since(12, len(c.Inputs) > 0), since(13, len(c.Restart) > 0), since(14, c.hasTimeDefaults() || c.Reading != ""),
 		since(14, len(c.NewTopics) > 0 || keepsLateRecords(c.Stages) || c.Grouping.hasKeyValues()))
 }
 func (c AlterDerivation) kind() (string, int) {

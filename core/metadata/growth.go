@@ -73,17 +73,17 @@ func (c AlterTopic) recordGrowth(old, t *Topic) error {
 	return nil
 }
 
-// KeepsState reports whether the current version of a derivation has a stateful stage. Of a version that predates stage
-// ids, only its changelog shows that.
+// KeepsState reports whether the current version of a derivation reads rows or has a stateful stage. Of a version that
+// predates stage ids, only its changelog shows that.
 func (d *Derivation) KeepsState(i *Image) bool {
-	return slices.ContainsFunc(d.Stages, Stage.hasState) ||
+	return d.OnRows() || slices.ContainsFunc(d.Stages, Stage.hasState) ||
 		d.IdleTimeoutMS == 0 && len(d.Removed) == 0 && i.Topic(StateTopicPrefix+strconv.FormatUint(d.ID, 10)) != nil
 }
 
-// displaced returns the derivations whose keys the command would move away from their state.
+// displaced returns the derivations on events whose keys the command would move away from their state.
 func (c AlterTopic) displaced(i *Image) []*Derivation {
 	return slices.DeleteFunc(i.Derivations(), func(d *Derivation) bool {
-		return d.Topic != c.Name && !slices.Contains(c.Followers, d.Topic) || !d.KeepsPartitions() || !d.KeepsState(i)
+		return d.Topic != c.Name && !slices.Contains(c.Followers, d.Topic) || d.OnRows() || !d.KeepsPartitions() || !d.KeepsState(i)
 	})
 }
 
@@ -106,6 +106,9 @@ func (c AlterTopic) grow(next *Image, t *Topic, at time.Time) error {
 		return nil
 	}
 	if err := cmp.Or(c.CheckGrowth(next), c.recordGrowth(next.Topic(c.Name), t)); err != nil {
+		return err
+	}
+	if err := c.growRows(next, t, at); err != nil {
 		return err
 	}
 	for _, old := range c.displaced(next) {

@@ -243,6 +243,10 @@ type Derivation struct {
 	PassesTime bool `json:"passes_time,omitempty"`
 	// Converted is the version that a NoteStrays or an OrderRows has made, or 0.
 	Converted uint64 `json:"converted,omitempty"`
+	// Reading is ReadsRows, ReadsEvents, or empty for a derivation that reads events without having chosen to. Rows is set with
+	// ReadsRows.
+	Reading string       `json:"reads,omitempty"`
+	Rows    *RowGrouping `json:"rows,omitempty"`
 	// Inputs lists the sources if there are several. Topic is then the first of them.
 	Inputs []Input `json:"inputs,omitempty"`
 	// Shuffle is set if the derivation is repartitioned. Step is set only in the results of Steps.

@@ -18,7 +18,7 @@ func (OrderRows) kind() (string, int) { return "order_rows", 1 }
 
 func (c OrderRows) apply(next *Image, at time.Time) (Result, error) {
 	old := next.Derivation(c.Name)
-	if old == nil || old.Version != c.Version {
+	if old == nil || old.Version != c.Version || old.OnRows() {
 		return Result{}, nil
 	}
 	d, g := *old, &c.Grouping

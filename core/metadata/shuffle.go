@@ -12,7 +12,8 @@ import (
 //	source → head: the stages before Shuffle.Stage → shuffle topic → tail: the other stages → output
 //
 // The metadata stores only the declared derivation, so that both steps have the same version and the same pause. The
-// head has the derivation's id, and the tail has Shuffle.ID. All stateful stages are in the tail.
+// head has the derivation's id, and the tail has Shuffle.ID. All stateful stages are in the tail, but on rows
+// the head has state too.
 
 // StateTopicPrefix is followed by the id of a derivation or step in the names of its internal topics.
 const StateTopicPrefix = "__derivation_state_"
@@ -53,11 +54,13 @@ type Shuffle struct {
 	// KeyValues means that a join stores and partitions records by the values of their keys, and not by their spellings. It
 	// changes only when the state begins anew, and needs DefaultsVersion.
 	KeyValues bool `json:"key_values,omitempty"`
+	// Rows means that the derivation reads rows. Only ID, Stage, By and Head then apply, and Stage can be the number of stages.
+	Rows bool `json:"rows,omitempty"`
 }
 
 // Orders reports whether the repartitioning of a version with some stages was made for Grouping.Orders.
 func (s *Shuffle) Orders(stages []Stage) bool {
-	return s.Merged || s.Stage == len(stages) || s.Stage > 0 && !slices.ContainsFunc(stages, Stage.hasState)
+	return !s.Rows && (s.Merged || s.Stage == len(stages) || s.Stage > 0 && !slices.ContainsFunc(stages, Stage.hasState))
 }
 
 // Topic returns the name of the shuffle topic.
@@ -129,7 +132,7 @@ func (d *Derivation) KeepsPartitions() bool {
 	return d.Shuffle == nil || d.Shuffle.By == GroupByPartition
 }
 
-// Steps returns what runs for a derivation: itself, or its heads and its tail. The last one has the state.
+// Steps returns what runs for a derivation: itself, or its heads and its tail. The last one has the stateful stages.
 func (d *Derivation) Steps() []*Derivation {
 	if d.Step != nil || d.Shuffle == nil && len(d.Inputs) == 0 {
 		return []*Derivation{d}
@@ -227,6 +230,12 @@ func (i *Image) updateShuffle(g *Grouping, old, d *Derivation, current []Stage) 
 	default:
 		return refuseRegrouping(d, inherited, was.By)
 	}
+	d.reuseHead(old)
+	return nil
+}
+
+// reuseHead gives d the Shuffle.Head of an earlier version that has the same head.
+func (d *Derivation) reuseHead(old *Derivation) {
 	head, _ := d.current().divide()
 	for _, r := range old.Revisions() {
 		if other, _ := r.divide(); r.Shuffle != nil && r.Shuffle.By == d.Shuffle.By && r.Shuffle.KeyValues == d.Shuffle.KeyValues &&
@@ -234,7 +243,6 @@ func (i *Image) updateShuffle(g *Grouping, old, d *Derivation, current []Stage) 
 			d.Shuffle.Head = r.Shuffle.Head
 		}
 	}
-	return nil
 }
 
 // replayShuffle sets the Shuffle of d, which begins anew. Without g, it keeps the repartitioning that it has.
@@ -342,7 +350,7 @@ func (i *Image) forgetShuffle(d *Derivation) {
 
 // validShuffle reports whether the shuffles of a derivation from a snapshot fit its stages and the topics.
 func (i *Image) validShuffle(d *Derivation) bool {
-	if slices.ContainsFunc(d.Inputs, func(in Input) bool { return i.Topic(in.Topic) == nil }) {
+	if slices.ContainsFunc(d.Inputs, func(in Input) bool { return i.Topic(in.Topic) == nil }) || d.OnRows() != (d.Rows != nil) {
 		return false
 	}
 	return (d.Shuffle == nil || i.Topic(d.Shuffle.Topic()) != nil) && !slices.ContainsFunc(d.Revisions(), func(r Revision) bool {

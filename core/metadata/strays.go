@@ -68,7 +68,7 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 	}
 	d := *step.Declared()
 	pins := c.KeyFormat != "" && d.KeyFormat == KeyFormatUnseen || c.KeySchema > 0 && d.KeySchema == KeySchemaUnseen && d.KeyFormat == ""
-	fed := c.Fed && d.Shuffle == nil && slices.ContainsFunc(d.Stages, Stage.hasState)
+	fed := c.Fed && !d.OnRows() && d.Shuffle == nil && slices.ContainsFunc(d.Stages, Stage.hasState)
 	overtaken := c.Overtaken != "" && d.Shuffle != nil && d.Shuffle.Overtakes
 	if !pins && !fed && !overtaken && !d.ChecksStrays() || d.Version != c.Version || d.Paused || d.Held {
 		return Result{}, nil

@@ -14,6 +14,7 @@ func aggregate(t *Traits, s settings) {
 	t.Role, t.RanksGroups = Aggregates|MayRoute, s["top_groups"] != nil
 	t.Windows = s["size"] != nil || s["gap"] != nil || s["sliding"] != nil
 	t.FinalResults = t.Windows && s["emit"] != "updates"
+	t.Sequential, t.SetsRows = s["gap"] != nil || s["sliding"] != nil || s["emit"] == "final", s.has("rows")
 	t.emitsState(s)
 	if !s.byKey() {
 		t.GroupBy = s.text("by") // empty for a reference to a secret

@@ -1,6 +1,6 @@
 package builtin
 
 func dedupe(t *Traits, s settings) {
-	t.ReadsKey = s.byKey()
+	t.ReadsKey, t.Sequential = s.byKey(), true
 	t.compare(s.by())
 }

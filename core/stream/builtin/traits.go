@@ -90,6 +90,8 @@ type Traits struct {
 	RanksGroups    bool   // it compares its groups, which must then share a partition
 	Windows        bool   // its totals end
 	FinalResults   bool   // it emits nothing before a window closes
+	Sequential     bool   // its results depend on neighboring records or on the end of a window, so it cannot read rows
+	SetsRows       bool   // its configuration has the setting by which the broker says that it gets rows
 	SmallResults   bool   // a result holds no part of a record but its numbers
 	SetsTimestamps bool   // the timestamps of the outputs are unrelated to those of the input
 	Span           int64  // the length of a join's interval, in ms

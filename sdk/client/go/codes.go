@@ -106,4 +106,5 @@ const (
 	CodeTopicRestoring                     = errcode.TopicRestoring
 	CodeDeploymentBlocked                  = errcode.DeploymentBlocked
 	CodeUnknownRow                         = errcode.UnknownRow
+	CodeRebuildRequired                    = errcode.RebuildRequired
 )

@@ -82,6 +82,12 @@ const (
 	OnErrorPause      = api.OnErrorPause
 )
 
+// The values of DerivationSpec.Reads.
+const (
+	ReadsEvents = api.ReadsEvents
+	ReadsRows   = api.ReadsRows
+)
+
 // IdleTimeoutAuto is the default of DerivationSpec.IdleTimeoutMS.
 const IdleTimeoutAuto = api.IdleTimeoutAuto
 

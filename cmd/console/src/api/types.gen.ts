@@ -857,6 +857,12 @@ export interface Derivation {
   failing_since?: string;
   /** As in DerivationSpec. Absent in a derivation that predates the setting. */
   idle_timeout_ms?: Int;
+  /** As in DerivationSpec. */
+  reads?: "rows" | "events";
+  /** It reads events, although its definition does not say so. */
+  reads_by_default?: boolean;
+  /** It reads a table as events by default, so changed and deleted rows leave wrong results. A rebuild corrects that. */
+  misreads_rows?: boolean;
   /** Present if records pass through an internal topic that brings their groups together. */
   repartition?: Repartition;
   /** A group can be in several source partitions, each with its own state. A replay repartitions the derivation. */
@@ -920,6 +926,8 @@ export interface DerivationSpec {
   stages: Stage[] | null;
   /** How long the source may be quiet before stream time advances without records. -1 disables it. -2 is 30000, but applies to a whole input only if the broker has set its timestamps. If absent or 0, an existing derivation keeps its value and a new one gets -2. */
   idle_timeout_ms?: Int;
+  /** Whether a record is an event, or the new version of the row with its key. If absent, the broker chooses rows where events would give wrong results. Only a rebuild changes it. */
+  reads?: "rows" | "events";
 }
 
 /** DerivationState is the response to GET /v1/derivations/{derivation}/state. */

@@ -89,6 +89,7 @@ func (svc *Derivations) DerivationCommand(
 	command = metadata.PutDerivation{
 		Name: name, Topic: spec.Topic, Output: spec.Output, StartFrom: spec.StartFrom, Stages: stages,
 		Expected: expected, Retire: true, IdleTimeoutMS: spec.IdleTimeoutMS, Inputs: shape.StoredInputs(spec.Inputs),
+		Reading: spec.Reads,
 	}
 	if err := svc.prepareInputs(ctx, &command); err != nil {
 		return command, err
@@ -99,13 +100,16 @@ func (svc *Derivations) DerivationCommand(
 	if err := svc.Transforms.checkStages(ctx, trial); err != nil {
 		return command, err
 	}
+	if command.Stateful, err = svc.statefulModules(ctx, command); err != nil {
+		return command, err
+	}
+	if err := svc.chooseReading(ctx, &command); err != nil {
+		return command, err
+	}
 	if err := svc.fillTimeDefaults(ctx, &command); err != nil {
 		return command, err
 	}
 	if command.NewTopics, err = svc.Topics.missingDeadLetterTopics(svc.Transforms.Loader.Image(), command.Topic, stages); err != nil {
-		return command, err
-	}
-	if command.Stateful, err = svc.statefulModules(ctx, command); err != nil {
 		return command, err
 	}
 	if err := svc.group(ctx, &command); err != nil {

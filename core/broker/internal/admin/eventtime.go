@@ -17,5 +17,8 @@ func (svc *Derivations) fillTimeDefaults(ctx context.Context, c *metadata.PutDer
 		return nil
 	}
 	c.DefaultIdleTimeoutMS = metadata.IdleTimeoutAuto
+	if c.Rows != nil { // no row is late
+		return nil
+	}
 	return svc.Transforms.Loader.FillTimeDefaults(ctx, c.Topic, c.Stages, metadata.DefaultDeadLetterTopic(abi.PlaceDerivation, c.Name))
 }

@@ -54,16 +54,23 @@ func (g groupings) analyze(
 
 // routesRows reports whether a stage of a derivation names a compacted topic as a route.
 func (g groupings) routesRows(s metadata.Stage, plugin, output string) bool {
+	return slices.ContainsFunc(g.routes(s, plugin, output), func(n flow.Node) bool { return g.Image.Topic(n.Name).Compacted() })
+}
+
+// routes returns the existing topics that a stage of a derivation names as routes.
+func (g groupings) routes(s metadata.Stage, plugin, output string) (topics []flow.Node) {
 	stage := flow.Stage{Module: s.Module, Config: s.Config, Routes: s.Routes, Tables: s.Tables}
 	if plugin != "" {
 		stage.Module, stage.Builtin, output = plugin, true, "" // its routes to the output count too
 	}
 	var b flow.Builder
 	b.Derivation("stage", "", output, []flow.Stage{stage})
-	return slices.ContainsFunc(b.Declared(g.Image.TopicsWithPrefix), func(e flow.Edge) bool {
-		t := g.Image.Topic(e.To.Name)
-		return e.Kind == flow.Route && t != nil && t.Compacted()
-	})
+	for _, e := range b.Declared(g.Image.TopicsWithPrefix) {
+		if e.Kind == flow.Route && g.Image.Topic(e.To.Name) != nil {
+			topics = append(topics, e.To)
+		}
+	}
+	return topics
 }
 
 // stored analyzes the current version of a derivation.
@@ -80,7 +87,7 @@ func (g groupings) stored(ctx context.Context, d *metadata.Derivation) (analysis
 
 // split reports whether the groups of a derivation may span partitions, and whether that is certain.
 func (g groupings) split(ctx context.Context, d *metadata.Derivation) (may, certain bool) {
-	if d == nil || !d.KeepsPartitions() || !d.KeepsState(g.Image) || g.Image.Topic(d.Topic).Partitions == 1 {
+	if d == nil || d.OnRows() || !d.KeepsPartitions() || !d.KeepsState(g.Image) || g.Image.Topic(d.Topic).Partitions == 1 {
 		return false, false
 	}
 	a, err := g.stored(ctx, d)
@@ -109,7 +116,7 @@ func refuseUnorderedInputs(derivation string) error {
 
 // unordered reports whether a derivation lacks the repartitioning that its rows need.
 func (g groupings) unordered(ctx context.Context, d *metadata.Derivation) bool {
-	if d == nil || !g.mixesRows(ctx, d) {
+	if d == nil || d.OnRows() || !g.mixesRows(ctx, d) {
 		return false
 	}
 	a, err := g.stored(ctx, d)
@@ -144,12 +151,12 @@ func splitWarning(d *metadata.Derivation) string {
 		"replay the derivation to repartition it, which deletes the state", d.Topic)
 }
 
-// group sets c.Grouping. It follows the assignment of c.Stateful.
+// group sets c.Grouping for a derivation on events. It follows chooseReading.
 func (svc *Derivations) group(ctx context.Context, c *metadata.PutDerivation) error {
 	g := svc.Topics.groupings(svc.Transforms.Loader.Image())
 	stages, err := g.Image.ResolveStages(abi.PlaceDerivation, c.Topic, c.Stages)
 	source, old := g.Image.Topic(c.Topic), g.Image.Derivation(c.Name)
-	if err != nil || source == nil { // the command reports a missing topic
+	if err != nil || source == nil || c.Rows != nil { // the command reports a missing topic
 		return err
 	}
 	a, err := g.analyze(ctx, c.Sources(), c.Output, stages, func(s metadata.Stage) bool {
@@ -177,7 +184,7 @@ func (svc *Derivations) group(ctx context.Context, c *metadata.PutDerivation) er
 // restartTotals sets c.Restart. The rest of the command must be final.
 func (svc *Derivations) restartTotals(ctx context.Context, c *metadata.PutDerivation) {
 	g := svc.Topics.groupings(svc.Transforms.Loader.Image())
-	if old := g.Image.Derivation(c.Name); old != nil && old.KeepsState(g.Image) {
+	if old := g.Image.Derivation(c.Name); old != nil && !old.OnRows() && old.KeepsState(g.Image) {
 		c.Restart = g.misreadTotals(ctx, old, *c)
 	}
 }
@@ -209,7 +216,7 @@ func (g groupings) misreadTotals(ctx context.Context, old *metadata.Derivation, 
 func (g groupings) checkRows(ctx context.Context, name, startFrom string) error {
 	d := g.Image.Derivation(name)
 	start, err := metadata.ParseStart(startFrom)
-	if d == nil || err != nil || start.Offset == 0 && start.Time.IsZero() { // the command reports the errors
+	if d == nil || d.OnRows() || err != nil || start.Offset == 0 && start.Time.IsZero() { // the command reports the errors
 		return nil
 	}
 	a, err := g.stored(ctx, d)

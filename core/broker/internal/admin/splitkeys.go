@@ -42,7 +42,7 @@ type splitFinding struct {
 
 // Found reports whether a sample has had records of one group in two partitions.
 func (s *SplitKeys) Found(image *metadata.Image, d *metadata.Derivation) bool {
-	if d == nil || d.Strays != "" || !d.KeepsPartitions() || !d.KeepsState(image) || image.Topic(d.Topic).Partitions == 1 {
+	if d == nil || d.OnRows() || d.Strays != "" || !d.KeepsPartitions() || !d.KeepsState(image) || image.Topic(d.Topic).Partitions == 1 {
 		return false
 	}
 	s.mu.Lock()

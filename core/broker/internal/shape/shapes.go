@@ -1,6 +1,7 @@
 package shape
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -95,7 +96,7 @@ func View(m *metadata.View) *api.View {
 func Derivation(m *metadata.Derivation) api.Derivation {
 	return api.Derivation{
 		ID: m.ID, Name: m.Name, Topic: m.Topic, Output: m.Output, StartFrom: m.StartFrom, Version: m.Version, Paused: m.Paused,
-		Inputs: inputs(m.Inputs),
+		Inputs: inputs(m.Inputs), Reads: cmp.Or(m.Reading, api.ReadsEvents), ReadsByDefault: m.Reading == "",
 		Stages: Stages(m.Stages), UpdatedAt: m.UpdatedAt, PauseReason: m.Halted, IdleTimeoutMS: m.IdleTimeoutMS,
 	}
 }

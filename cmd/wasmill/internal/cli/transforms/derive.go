@@ -181,6 +181,9 @@ func (a commands) showDerivation(d *client.Derivation, starting bool) error {
 			fmt.Fprintf(w, "Input         %s\n", strings.TrimSuffix(in.Topic+" by "+display.Plain(in.Key), " by "))
 		}
 		fmt.Fprintf(w, "Output        %s\nStart from    %s\n", d.Output, d.StartFrom)
+		if d.Reads != "" {
+			fmt.Fprintf(w, "Reads         %s\n", d.Reads)
+		}
 		switch {
 		case d.IdleTimeoutMS > 0:
 			fmt.Fprintf(w, "Idle timeout  %s\n", time.Duration(d.IdleTimeoutMS)*time.Millisecond)

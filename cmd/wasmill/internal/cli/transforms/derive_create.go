@@ -18,8 +18,8 @@ import (
 // derivationFlags are the flags of 'derive create'.
 type derivationFlags struct {
 	stageFlags
-	topic, output, startFrom, idleTimeout string
-	inputs                                []string
+	topic, output, startFrom, idleTimeout, reads string
+	inputs                                       []string
 }
 
 func (a commands) deriveCreate() *cobra.Command {
@@ -61,6 +61,8 @@ func (a commands) deriveCreate() *cobra.Command {
 	fl.StringVarP(&f.output, "output", "o", "", "output topic for records that no stage routes elsewhere")
 	fl.StringVar(&f.startFrom, "start-from", "", "earliest (default), latest, an offset, a time, or a relative time (-1h); applies only at creation")
 	fl.StringVar(&f.idleTimeout, "idle-timeout", "", "time without records after which the clock closes windows, auto or off (default: unchanged; auto at creation)")
+	fl.StringVar(&f.reads, "reads", "", "rows, if a record replaces the last one with its key, or events (default: unchanged; at creation, rows where events would be wrong)")
+	completion.Values(cmd, "reads", client.ReadsRows, client.ReadsEvents)
 	completion.Flag(cmd, "topic", a.Names(completion.Topics))
 	completion.Flag(cmd, "output", a.Names(completion.Topics))
 	completion.Values(cmd, "start-from", client.Earliest, client.Latest)
@@ -80,7 +82,10 @@ func (f *derivationFlags) spec(cmd *cobra.Command, a commands) (spec client.Deri
 		topic, key, _ := strings.Cut(text, ":")
 		spec.Inputs = append(spec.Inputs, client.DerivationInput{Topic: topic, Key: key})
 	}
-	spec.Output = cmp.Or(f.output, spec.Output)
+	spec.Output, spec.Reads = cmp.Or(f.output, spec.Output), cmp.Or(f.reads, spec.Reads)
+	if f.reads != "" && f.reads != client.ReadsRows && f.reads != client.ReadsEvents {
+		return spec, false, exit.Usagef(cmd, "--reads %q is invalid; use rows or events", f.reads)
+	}
 	if f.topic != "" && len(f.inputs) > 0 {
 		return spec, false, exit.Usagef(cmd, "specify either --topic, or --input for each of several sources")
 	}

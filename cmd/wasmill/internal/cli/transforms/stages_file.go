@@ -41,6 +41,8 @@ type stagesFile struct {
 	FailingSince    json.RawMessage `json:"failing_since"`
 	Repartition     json.RawMessage `json:"repartition"`
 	SplitGroups     json.RawMessage `json:"split_groups"`
+	ReadsByDefault  json.RawMessage `json:"reads_by_default"`
+	MisreadsRows    json.RawMessage `json:"misreads_rows"`
 }
 
 // parsePipeline reads YAML or JSON: one document, without members that nobody knows.

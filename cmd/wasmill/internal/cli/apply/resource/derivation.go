@@ -26,6 +26,7 @@ type Derivation struct {
 	Output        string  `json:"output" manifest:"required" doc:"The output topic. It cannot be changed."`
 	StartFrom     string  `json:"start_from,omitempty" doc:"earliest (default), latest, an offset or an RFC 3339 time. Applies only at creation."`
 	IdleTimeoutMS int64   `json:"idle_timeout_ms,omitempty" doc:"After this time without records, the clock closes windows. -1 is off. Default: -2 (auto)."`
+	Reads         string  `json:"reads,omitempty" doc:"rows or events. Default: rows where events would give wrong results. A change needs a rebuild."`
 	Paused        bool    `json:"paused,omitempty"`
 	Stages        Stages  `json:"stages" manifest:"required"`
 
@@ -50,9 +51,9 @@ func withSources(live *api.Derivation) *Derivation {
 	return d
 }
 
-// spec returns the definition without its stages and settings.
+// spec returns the definition without its stages, start and idle timeout.
 func (d *Derivation) spec() api.DerivationSpec {
-	spec := api.DerivationSpec{Topic: d.Topic, Output: d.Output}
+	spec := api.DerivationSpec{Topic: d.Topic, Output: d.Output, Reads: d.Reads}
 	for _, in := range d.Inputs {
 		spec.Inputs = append(spec.Inputs, api.DerivationInput(in))
 	}
@@ -72,6 +73,9 @@ func listDerivations(ctx context.Context, c *Cluster) (list []Resource, err erro
 		}
 		live := withSources(&d)
 		live.StartFrom, live.Stages, live.IdleTimeoutMS = d.StartFrom, liveStages(modules, d.Stages), cmp.Or(d.IdleTimeoutMS, defaultIdleTimeoutMS)
+		if !d.ReadsByDefault {
+			live.Reads = d.Reads
+		}
 		live.Paused, live.version, live.halted = d.Paused && d.PauseReason == "", d.Version, d.PauseReason
 		list = append(list, live)
 	}
@@ -89,6 +93,9 @@ func (d *Derivation) Load(r *Report) {
 	d.StartFrom, d.IdleTimeoutMS = cmp.Or(d.StartFrom, api.StartEarliest), cmp.Or(d.IdleTimeoutMS, defaultIdleTimeoutMS)
 	if _, err := metadata.ParseStart(d.StartFrom); err != nil {
 		r.Problem("start_from", "%s", errcode.From(err).Detail)
+	}
+	if d.Reads != "" && d.Reads != api.ReadsRows && d.Reads != api.ReadsEvents {
+		r.Problem("reads", "%q is invalid; use rows or events", d.Reads)
 	}
 	if n := len(d.Inputs); (d.Topic == "") == (n == 0) || n == 1 || n > metadata.MaxInputs {
 		r.Problem("topic", "give either a topic, or 2 to %d inputs", metadata.MaxInputs)
@@ -183,6 +190,7 @@ func (d *Derivation) compare(ctx context.Context, p *Planning, live *Derivation)
 		}
 	}
 	p.compare("idle_timeout_ms", live.IdleTimeoutMS, d.IdleTimeoutMS)
+	p.compare("reads", live.Reads, cmp.Or(d.Reads, live.Reads))
 	if err := d.Stages.plan(ctx, p, live.Stages, d.Output); err != nil {
 		return err
 	}
