@@ -7,24 +7,26 @@ import (
 	"github.com/wasmill/wasmill/core/schema"
 )
 
-// aggregateTooManyTies is the code with which aggregate rejects a record whose tie does not fit in the list of top records.
-const aggregateTooManyTies = 5
+// aggregatePauses is the code with which aggregate rejects a record whose tie does not fit in a ranking, or a row that it cannot
+// take back.
+const aggregatePauses = 5
 
 func aggregate(t *Traits, s settings) {
 	t.Role, t.RanksGroups = Aggregates|MayRoute, s["top_groups"] != nil
-	t.Windows = s["size"] != nil || s["gap"] != nil || s["sliding"] != nil
+	rows := s["rows"] == true // a window of rows never closes
+	t.Windows = !rows && (s["size"] != nil || s["gap"] != nil || s["sliding"] != nil)
 	t.FinalResults = t.Windows && s["emit"] != "updates"
 	t.Sequential, t.SetsRows = s["gap"] != nil || s["sliding"] != nil || s["emit"] == "final", s.has("rows")
 	t.emitsState(s)
 	if !s.byKey() {
 		t.GroupBy = s.text("by") // empty for a reference to a secret
 	}
-	plain := []string{"by", "fields", "size", "advance", "grace", "emit", "late", "late_topic", "on_invalid"}
+	plain := []string{"by", "fields", "extremes", "size", "advance", "grace", "emit", "late", "late_topic", "on_invalid"}
 	if t.SmallResults = s.hasOnly(plain...); !t.SmallResults { // an update can be refused because of the other records in it
-		t.PauseCode = aggregateTooManyTies
+		t.PauseCode = aggregatePauses
 	}
 	t.Undescribed = !s.hasOnly(append(plain, "distinct", "first", "last", "top_records", "top_groups", "rank_by", "ties",
-		"threshold", "threshold_of", "gap", "max_length", "sliding", "subtotals")...)
+		"threshold", "threshold_of", "gap", "max_length", "sliding", "subtotals", "rows")...)
 	aggregateFields(t, s)
 	t.IgnoresValues = len(t.Paths) == 0 && !t.UsesWholeValue && s["subtotals"] == nil
 	moves := slices.Clone(t.Value.Moves)

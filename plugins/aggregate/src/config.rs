@@ -15,6 +15,15 @@ pub struct Hops {
     pub advance: i64,
 }
 
+impl Hops {
+    /// The windows that contain a timestamp.
+    pub fn around(self, at: i64) -> impl Iterator<Item = (i64, i64)> {
+        let starts =
+            std::iter::successors(Some(at - at.rem_euclid(self.advance)), move |start| Some(start - self.advance));
+        starts.map(move |start| (start, start + self.size)).take_while(move |&(_, end)| end > at)
+    }
+}
+
 #[derive(Clone, Copy)]
 pub enum Windows {
     Endless,
@@ -27,6 +36,8 @@ pub struct Config {
     pub identity: Identity,
     pub layout: Layout,
     pub windows: Windows,
+    /// Records can be taken back. Only the broker sets this.
+    pub rows: bool,
     pub grace: i64,
     pub updates: bool,
     pub late: Late,
@@ -39,8 +50,10 @@ impl Config {
         let (identity, layout) = (Identity::new(&mut s)?, Layout::new(&mut s, config)?);
         let grace = s.duration("grace")?;
         let windows = windows(&mut s, grace.is_some())?;
-        check(&layout, windows)?;
+        let rows = s.bool("rows")? == Some(true);
+        if rows { check_rows(&mut s, &layout, windows) } else { check(&layout, windows).map_err(String::from) }?;
         let emit: &[_] = match windows {
+            _ if rows => &[("updates", true)],
             Windows::Endless => &[("updates", true)],
             Windows::Fixed(_) if layout.top_groups.is_none() => &[("final", false), ("updates", true)],
             _ => &[("final", false)],
@@ -48,7 +61,7 @@ impl Config {
         let (updates, late) = (s.choice("emit", emit)?, Late::new(&mut s)?);
         let on_invalid = s.choice("on_invalid", &[("reject", OnInvalid::Reject), ("drop", OnInvalid::Drop)])?;
         s.finish()?;
-        Ok(Config { identity, layout, windows, grace: grace.unwrap_or(0), updates, late, on_invalid })
+        Ok(Config { identity, layout, windows, rows, grace: grace.unwrap_or(0), updates, late, on_invalid })
     }
 }
 
@@ -79,6 +92,17 @@ fn windows(s: &mut Settings, has_grace: bool) -> Result<Windows, String> {
         (None, None, Some(size)) => Ok(Windows::Sliding(size)),
         _ => Err(r#"give only one of "size", "gap" and "sliding""#.into()),
     }
+}
+
+fn check_rows(s: &mut Settings, layout: &Layout, windows: Windows) -> Result<(), String> {
+    let setting = match windows {
+        _ if layout.threshold.is_some() => r#""threshold""#,
+        Windows::Sessions { .. } => r#""gap""#,
+        Windows::Sliding(_) => r#""sliding""#,
+        _ if s.string("emit")?.is_some_and(|emit| emit == "final") => r#""emit":"final""#,
+        _ => return Ok(()),
+    };
+    Err(format!("{setting} does not work on rows, which can change; remove it, or give the derivation `reads: events`"))
 }
 
 fn check(layout: &Layout, windows: Windows) -> Result<(), &'static str> {

@@ -11,7 +11,7 @@ use crate::panes::Panes;
 use crate::stamp::Stamp;
 use crate::totals::Totals;
 use crate::wire::Writer;
-use crate::{CODE_REGROUPED, CODE_TOO_MANY_TIES, Outcome, closed, digits, emit, keys};
+use crate::{Bounds, CODE_PAUSE, CODE_REGROUPED, Outcome, closed, emit, keys};
 use json::{Missing, Spelling, respelled_value};
 use std::rc::Rc;
 use wasmill::{Output, state};
@@ -24,9 +24,6 @@ const REGROUPED: &str =
     r#"the window has totals for this group from another "by"; restore it, or replay the derivation"#;
 const TOO_MANY_TIES: &str =
     r#"the top records and their ties exceed 512 KiB; add a term to "rank_by", or remove "ties""#;
-
-/// An open window's start and end.
-type Bounds = Option<(i64, i64)>;
 
 /// What open totals are stored with.
 #[derive(Default)]
@@ -139,14 +136,7 @@ impl Fixed {
 
     #[inline(always)]
     fn set_key(&mut self, group: &[u8], bounds: Bounds) {
-        self.key.clear();
-        self.key.extend_from_slice(group);
-        if let Some((start, end)) = bounds {
-            self.key.push(b'@');
-            digits::write_signed(start, &mut self.key);
-            self.key.push(b'/');
-            digits::write_signed(end, &mut self.key);
-        }
+        keys::of_window(group, bounds, &mut self.key);
     }
 
     /// Whether an earlier release has begun totals under a field's own spelling. Those continue.
@@ -178,7 +168,7 @@ impl Fixed {
         if entry.totals.add(input) {
             if entry.totals.has_too_many_ties() {
                 self.open.close(|_, _| ());
-                return Outcome::Rejected(CODE_TOO_MANY_TIES, TOO_MANY_TIES);
+                return Outcome::Rejected(CODE_PAUSE, TOO_MANY_TIES);
             }
             if entry.totals.has_sets() {
                 let scope = &mut entry.extra.scope;

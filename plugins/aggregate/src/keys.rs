@@ -1,4 +1,4 @@
-//! The keys of the state and of timers, except those of fixed windows, which begin with their group.
+//! The keys of the state and of timers, except those of `rows`, and those of fixed windows, which begin with their group.
 //!
 //! All begin with `PREFIX` and one byte:
 //!
@@ -12,6 +12,7 @@
 //! | A `Mode` | A kind, the `Series`, more | See the mode's module |
 
 use crate::wire::{FOREIGN, Reader, Writer};
+use crate::{Bounds, digits};
 
 pub const PREFIX: &[u8; 6] = b"\xff\0agg\xff";
 /// Leaves room for the rest of the longest key.
@@ -28,6 +29,19 @@ pub fn begin(byte: u8, key: &mut Vec<u8>) -> &mut Vec<u8> {
     key.extend_from_slice(PREFIX);
     key.push(byte);
     key
+}
+
+/// Replaces a key with `GROUP@START/END`, or with only the group.
+#[inline(always)]
+pub fn of_window(group: &[u8], bounds: Bounds, key: &mut Vec<u8>) {
+    key.clear();
+    key.extend_from_slice(group);
+    if let Some((start, end)) = bounds {
+        key.push(b'@');
+        digits::write_signed(start, key);
+        key.push(b'/');
+        digits::write_signed(end, key);
+    }
 }
 
 /// Returns the byte that `begin` wrote, and the rest.

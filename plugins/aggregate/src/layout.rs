@@ -1,12 +1,15 @@
 //! The settings that say what a result contains.
 
 use crate::keys;
+use crate::sorted::Limit;
 use crate::subtotals::Subtotals;
+use crate::wire::Writer;
 use float::Float;
 use json::{Field, Kind, Settings, elements, kind, members, text};
 
-const SETTINGS: [&str; 11] = [
+const SETTINGS: [&str; 12] = [
     "fields",
+    "extremes",
     "distinct",
     "first",
     "last",
@@ -64,6 +67,8 @@ pub struct Layout {
     /// Those of the whole group, then those of each subtotal.
     pub fields: Vec<Column>,
     pub distinct: Vec<Column>,
+    /// Whether results have the minimum and the maximum of each field.
+    pub extremes: bool,
     /// How many are those of the whole group.
     pub own_fields: usize,
     pub own_distinct: usize,
@@ -93,6 +98,7 @@ impl Layout {
         }
         let mut layout = Layout {
             text: own_settings(config.as_bytes()),
+            extremes: s.bool("extremes")? != Some(false),
             own_fields: fields.len(),
             own_distinct: distinct.len(),
             fields,
@@ -106,6 +112,9 @@ impl Layout {
             threshold: None,
         };
         layout.read_subtotals(s)?;
+        if !layout.extremes && layout.fields.is_empty() {
+            return Err(r#""extremes" needs "fields""#.into());
+        }
         layout.read_threshold(s)?;
         layout.read_top(s)?;
         Ok(layout)
@@ -117,9 +126,22 @@ impl Layout {
         Settings::new(&text).and_then(|mut s| Layout::new(&mut s, &text)).expect(crate::wire::FOREIGN)
     }
 
-    /// Whether the totals are only a count and numeric fields.
+    /// Whether the totals are only a count and numeric fields, and the result has all of them.
     pub fn is_plain(&self) -> bool {
-        self.distinct.is_empty() && self.picks.is_empty() && self.top_records.is_none() && self.counts.is_empty()
+        let has_only_numbers = self.distinct.is_empty() && self.picks.is_empty() && self.top_records.is_none();
+        has_only_numbers && self.counts.is_empty() && self.extremes
+    }
+
+    /// Identifies the settings that the state of `rows` depends on, however they are written.
+    pub fn fingerprint(&self, by: &str) -> u32 {
+        let mut text = Vec::new();
+        text.bytes(by.as_bytes()).uint(self.extremes.into()).uint(self.firsts as u64);
+        for columns in [&self.fields, &self.distinct, &self.counts, &self.picks] {
+            columns.iter().fold(text.uint(columns.len() as u64), |text, column| text.bytes(&column.name));
+        }
+        self.top_records.iter().for_each(|top| top.describe(&mut text));
+        self.top_groups.iter().for_each(|top| top.describe(&mut text));
+        keys::hash(&text)
     }
 
     fn read_subtotals(&mut self, s: &mut Settings) -> Result<(), String> {
@@ -185,6 +207,7 @@ impl Layout {
         match function {
             _ if text == "count" => Ok(Measure::Count),
             "sum" => find(fields, "fields").map(Measure::Sum),
+            "min" | "max" if !self.extremes => Err(format!(r#"has {text:?}, but "extremes" is false"#)),
             "min" => find(fields, "fields").map(Measure::Min),
             "max" => find(fields, "fields").map(Measure::Max),
             "avg" => find(fields, "fields").map(Measure::Avg),
@@ -231,6 +254,14 @@ impl<T> Top<T> {
             of.map(|of| Term { of, ascending: lowest.is_some() }).map_err(|why| format!(r#""rank_by" {why}"#))
         };
         Ok(Top { n, ties: ties == Some(true), terms: texts.iter().map(term).collect::<Result<_, _>>()?, texts })
+    }
+
+    pub fn limit(&self) -> Limit {
+        Limit { n: self.n, ties: self.ties }
+    }
+
+    fn describe(&self, to: &mut Vec<u8>) {
+        self.texts.iter().fold(to.uint(self.n as u64).uint(self.ties.into()), |to, text| to.bytes(text.as_bytes()));
     }
 
     pub fn ranks_like(&self, other: &Self) -> bool {

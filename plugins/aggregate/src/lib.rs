@@ -2,14 +2,19 @@
 //!
 //! `input` takes from a record what the `layout` needs, and one kind of window adds that to its `totals`: `fixed`,
 //! `sessions`, `sliding` or `ranking`. Timers name their kind, so open windows still close after the settings change.
+//! Records that can be taken back go to `rows` instead.
 
 mod closed;
 mod config;
+mod counted;
 mod counts;
 mod decimal;
 mod distinct;
 mod entries;
+mod exact;
+mod extremes;
 mod fixed;
+mod group;
 mod groups;
 mod horizon;
 mod input;
@@ -22,9 +27,11 @@ mod panes;
 mod queue;
 mod ranking;
 mod rendered;
+mod rows;
 mod sessions;
 mod sets;
 mod sliding;
+mod sorted;
 mod stamp;
 mod stats;
 mod step;
@@ -43,6 +50,7 @@ use keys::{Mode, Series};
 use late::Late;
 use layout::Layout;
 use ranking::Ranking;
+use rows::Rows;
 use sessions::Sessions;
 use sliding::Sliding;
 use std::rc::Rc;
@@ -52,10 +60,14 @@ use wasmill::{Bulk, Emission, Output, Part, Record, Transform, state};
 const CODE_UNUSABLE: u16 = 2;
 const CODE_LATE: u16 = 3;
 const CODE_REGROUPED: u16 = 4;
-const CODE_TOO_MANY_TIES: u16 = 5;
+/// The derivation pauses, whatever its "on_error" is.
+const CODE_PAUSE: u16 = 5;
 
 /// The code and the reason for a record that cannot be used.
 type Refusal = (u16, String);
+
+/// A window's start and end, if there is a window.
+type Bounds = Option<(i64, i64)>;
 
 /// The result of adding a record to its windows.
 enum Outcome {
@@ -72,12 +84,13 @@ enum Active {
     Sessions(Sessions),
     Sliding(Box<Sliding>),
     Ranking(Ranking),
+    Rows(Box<Rows>),
 }
 
 struct Aggregate {
     identity: Identity,
     max_group: usize,
-    is_windowed: bool,
+    uses_time: bool,
     extractor: Extractor,
     layout: Rc<Layout>,
     active: Active,
@@ -92,9 +105,11 @@ struct Aggregate {
 
 impl Transform for Aggregate {
     fn new(config: &str) -> Result<Self, String> {
-        let Config { identity, layout, windows, grace, updates, late, on_invalid } = Config::new(config)?;
+        let Config { identity, layout, windows, rows, grace, updates, late, on_invalid } = Config::new(config)?;
         let (by, layout) = (identity.name(), Rc::new(layout));
         let (active, series, hops) = match windows {
+            Windows::Endless if rows => (Active::Rows(Box::new(Rows::new(&by, None, &layout))), None, None),
+            Windows::Fixed(hops) if rows => (Active::Rows(Box::new(Rows::new(&by, Some(hops), &layout))), None, None),
             Windows::Endless => (Active::Fixed, None, None),
             Windows::Fixed(hops) if layout.top_groups.is_none() => (Active::Fixed, None, Some(hops)),
             Windows::Fixed(hops) => {
@@ -112,8 +127,12 @@ impl Transform for Aggregate {
         };
         let is_windowed = !matches!(windows, Windows::Endless);
         Ok(Aggregate {
-            is_windowed,
-            max_group: if series.is_none() && layout.is_plain() { fixed::MAX_GROUP } else { keys::MAX_GROUP },
+            uses_time: is_windowed && !rows,
+            max_group: match &layout.top_groups {
+                Some(top) if rows => keys::MAX_GROUP.min(top::MAX_BYTES / top.n),
+                _ if series.is_none() && layout.is_plain() => fixed::MAX_GROUP,
+                _ => keys::MAX_GROUP,
+            },
             extractor: Extractor::new(&layout, &identity, is_windowed),
             fixed: Fixed::new(&by, hops, grace, updates, &layout),
             identity,
@@ -127,7 +146,8 @@ impl Transform for Aggregate {
     }
 
     fn fields(&self) -> u32 {
-        self.identity.fields() | wasmill::VALUE | wasmill::TIMESTAMP
+        let mark = if matches!(self.active, Active::Rows(_)) { wasmill::HEADERS } else { 0 };
+        self.identity.fields() | wasmill::VALUE | wasmill::TIMESTAMP | mark
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
@@ -135,7 +155,7 @@ impl Transform for Aggregate {
             return self.fire(r.key().unwrap_or_default(), r.timestamp(), out);
         }
         let Some(value) = r.value() else { return };
-        let now = if self.is_windowed { state::time() } else { 0 };
+        let now = if self.uses_time { state::time() } else { 0 };
         let outcome = self.add(r, value, now, out);
         self.finish();
         match outcome {
@@ -150,7 +170,7 @@ impl Transform for Aggregate {
 impl Bulk for Aggregate {
     #[inline(always)]
     fn take(&mut self, r: &Record, time: i64, out: &mut Output) -> bool {
-        let now = if self.is_windowed { time } else { 0 };
+        let now = if self.uses_time { time } else { 0 };
         matches!(r.value().map(|value| self.add(r, value, now, out)), Some(Ok(Outcome::Added)))
     }
 
@@ -161,6 +181,7 @@ impl Bulk for Aggregate {
             Active::Sessions(sessions) => sessions.finish(),
             Active::Sliding(sliding) => sliding.finish(),
             Active::Ranking(ranking) => ranking.finish(),
+            Active::Rows(rows) => rows.finish(),
         }
     }
 }
@@ -183,6 +204,7 @@ impl Aggregate {
             Active::Sessions(sessions) => sessions.add(&group, &input),
             Active::Sliding(sliding) => sliding.add(&group, &input),
             Active::Ranking(ranking) => ranking.add(&group, &input),
+            Active::Rows(rows) => rows.apply(&group, r, &input, out),
         })
     }
 

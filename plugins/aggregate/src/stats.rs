@@ -85,17 +85,23 @@ impl Stats {
     };
 
     #[inline(always)]
+    pub fn of_decimals(count: u64, sum: Sum, min: i128, max: i128) -> Self {
+        Stats { count, numbers: Numbers::Decimal { sum, min, max }, ..Stats::default() }
+    }
+
+    /// Takes the sum, the minimum and the maximum.
+    pub fn of_floats(count: u64, totals: [Float; 3]) -> Self {
+        Stats { count, numbers: Numbers::Floating(totals), ..Stats::default() }
+    }
+
+    #[inline(always)]
     pub fn add(&mut self, n: i128) {
-        self.merge(&Stats {
-            count: 1,
-            numbers: Numbers::Decimal { sum: n.into(), min: n, max: n },
-            ..Stats::default()
-        });
+        self.merge(&Stats::of_decimals(1, n.into(), n, n));
     }
 
     #[cold]
     pub fn add_float(&mut self, n: &Float) {
-        self.merge(&Stats { count: 1, numbers: Numbers::Floating([*n; 3]), ..Stats::default() });
+        self.merge(&Stats::of_floats(1, [*n; 3]));
     }
 
     #[inline(always)]
@@ -202,7 +208,7 @@ impl Stats {
         text.skip(b"}").map(|()| s)
     }
 
-    pub fn render(&self, to: &mut Vec<u8>) {
+    pub fn render(&self, has_extremes: bool, to: &mut Vec<u8>) {
         to.extend_from_slice(br#"{"count":"#);
         digits::write(self.count, to);
         match self.numbers {
@@ -214,10 +220,12 @@ impl Stats {
                     Some(sum) => digits::write(sum, to),
                     None => sum.write(to),
                 }
-                to.extend_from_slice(br#","min":"#);
-                decimal::write(min, to);
-                to.extend_from_slice(br#","max":"#);
-                decimal::write(max, to);
+                if has_extremes {
+                    to.extend_from_slice(br#","min":"#);
+                    decimal::write(min, to);
+                    to.extend_from_slice(br#","max":"#);
+                    decimal::write(max, to);
+                }
                 to.extend_from_slice(br#","avg":"#);
                 match (whole, u32::try_from(self.count)) {
                     (Some(sum), Ok(count)) if sum == 0 || sum > self.count >> 9 => {
@@ -226,7 +234,7 @@ impl Stats {
                     _ => self.render_avg(to),
                 }
             }
-            _ => self.render_floats(to),
+            _ => self.render_floats(has_extremes, to),
         }
         if self.partial {
             to.extend_from_slice(br#","partial":true"#);
@@ -243,9 +251,10 @@ impl Stats {
     }
 
     #[cold]
-    fn render_floats(&self, to: &mut Vec<u8>) {
+    fn render_floats(&self, has_extremes: bool, to: &mut Vec<u8>) {
         let totals = [self.sum(), self.min(), self.max(), self.avg()];
-        for (name, total) in [br#","sum":"#, br#","min":"#, br#","max":"#, br#","avg":"#].iter().zip(totals) {
+        let all = [br#","sum":"#, br#","min":"#, br#","max":"#, br#","avg":"#].iter().zip(totals);
+        for (name, total) in all.step_by(if has_extremes { 1 } else { 3 }) {
             to.extend_from_slice(*name);
             write_or_null(total, to);
         }

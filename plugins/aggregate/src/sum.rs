@@ -68,6 +68,12 @@ impl Sum {
         decimal::write_parts(whole, fraction, to);
     }
 
+    /// Whether the sum is negative, and the whole part and the 18 places of its absolute value.
+    pub fn parts(self) -> (bool, u128, u64) {
+        let (whole, fraction) = self.divide(decimal::ONE as u64);
+        ((self.wraps, self.low) < (0, 0), whole, fraction)
+    }
+
     /// Returns the quotient and the remainder of the absolute value. The quotient must fit.
     #[cold]
     fn divide(self, divisor: u64) -> (u128, u64) {

@@ -79,6 +79,11 @@ fn insert<T>(list: &mut Vec<u8>, place: usize, new: Entry, top: &Top<T>) {
     list.truncate(end.unwrap_or(usize::MAX));
 }
 
+/// Appends a value to a list that is only rendered.
+pub fn push(list: &mut Vec<u8>, value: &[u8]) {
+    list.bytes(b"").time(0).laned(0, value);
+}
+
 /// Whether ties have made a list too long.
 pub fn overflows<T>(list: &[u8], top: &Top<T>) -> bool {
     list.len() > MAX_BYTES && entries(list).nth(top.n).is_some()

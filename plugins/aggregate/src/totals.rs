@@ -30,23 +30,23 @@ const KEYED_VERSION: u8 = 1;
 
 /// A first or last value. It is empty if no record has one.
 #[derive(Clone, Default)]
-struct Pick {
+pub struct Pick {
     at: i64,
     lane: u32,
-    value: Vec<u8>,
+    pub value: Vec<u8>,
 }
 
 pub struct Totals {
     pub layout: Rc<Layout>,
     /// With top records, it omits the records that were not among them.
-    count: u64,
-    counts: Counts,
-    stats: Vec<Stats>,
-    distinct: Vec<Set>,
+    pub count: u64,
+    pub counts: Counts,
+    pub stats: Vec<Stats>,
+    pub distinct: Vec<Set>,
     /// Empty in sessions and sliding windows.
     pub values: Values,
-    picks: Vec<Pick>,
-    top: Vec<u8>,
+    pub picks: Vec<Pick>,
+    pub top: Vec<u8>,
     /// Some records were added before the settings asked for one of the totals, other than a numeric field.
     partial: bool,
     /// The greatest epoch so far, or 0 if no distinct values have been stored.
@@ -389,7 +389,7 @@ impl Totals {
             digits::write(self.count, to);
         }
         let (fields, distinct) = (&layout.fields[..layout.own_fields], &layout.distinct[..layout.own_distinct]);
-        render_columns((fields, &self.stats), (distinct, &self.distinct), to);
+        self.render_columns((fields, &self.stats), (distinct, &self.distinct), to);
         object(br#","first":{"#, &layout.picks[..layout.firsts], &self.picks, Pick::render, to);
         object(br#","last":{"#, &layout.picks[layout.firsts..], &self.picks[layout.firsts..], Pick::render, to);
         if let Some(subtotals) = &layout.subtotals {
@@ -412,18 +412,18 @@ impl Totals {
             digits::write(count, to);
             let stats = &self.stats[self.layout.own_fields + i * fields.len()..];
             let sets = &self.distinct[self.layout.own_distinct + i * distinct.len()..];
-            render_columns((fields, stats), (distinct, sets), to);
+            self.render_columns((fields, stats), (distinct, sets), to);
             to.push(b'}');
         }
         to.push(b'}');
     }
-}
 
-/// Appends the members "fields" and "distinct". Each list of totals begins with those of its columns.
-#[inline(always)]
-fn render_columns(fields: (&[Column], &[Stats]), distinct: (&[Column], &[Set]), to: &mut Vec<u8>) {
-    object(br#","fields":{"#, fields.0, fields.1, Stats::render, to);
-    object(br#","distinct":{"#, distinct.0, distinct.1, |set, to| digits::write(set.count, to), to);
+    /// Appends the members "fields" and "distinct". Each list of totals begins with those of its columns.
+    #[inline(always)]
+    fn render_columns(&self, fields: (&[Column], &[Stats]), distinct: (&[Column], &[Set]), to: &mut Vec<u8>) {
+        object(br#","fields":{"#, fields.0, fields.1, |stats, to| stats.render(self.layout.extremes, to), to);
+        object(br#","distinct":{"#, distinct.0, distinct.1, |set, to| digits::write(set.count, to), to);
+    }
 }
 
 /// Appends a member to a result.
@@ -447,7 +447,7 @@ fn carry<T: Clone>(from: &[Column], old: &[T], to: &[Column], new: &mut [T]) -> 
 }
 
 #[inline(always)]
-fn object<T>(opening: &[u8], columns: &[Column], totals: &[T], render: fn(&T, &mut Vec<u8>), to: &mut Vec<u8>) {
+fn object<T>(opening: &[u8], columns: &[Column], totals: &[T], render: impl Fn(&T, &mut Vec<u8>), to: &mut Vec<u8>) {
     for (i, (column, total)) in columns.iter().zip(totals).enumerate() {
         if i == 0 {
             to.extend_from_slice(opening);
