@@ -188,7 +188,16 @@ type Pipeline struct {
 type ViewSpec struct {
 	Topic  string  `json:"topic"`
 	Stages []Stage `json:"stages" schema:"nullable"` // The stages in order.
+	// What readers get for a record that the stages hide: a tombstone with its key, or nothing. A view that begins to filter a
+	// compacted topic needs it. If absent, an existing view keeps its value.
+	HiddenRows string `json:"hidden_rows,omitempty" schema:"enum=tombstone|omit"`
 }
+
+// The values of ViewSpec.HiddenRows.
+const (
+	HiddenRowsTombstone = "tombstone" // Readers delete a row that becomes hidden, and learn the keys of all hidden rows.
+	HiddenRowsOmit      = "omit"      // Readers keep the last version of the row that the view has shown.
+)
 
 // View is a read-only topic name: a topic seen through a read pipeline.
 type View struct {
@@ -206,6 +215,8 @@ type View struct {
 	// The record at which a reader was last stopped. Absent once a read passes it, and 24 hours after a read last met it.
 	Stop  *ViewStop  `json:"stop,omitempty"`
 	Skips []ViewSkip `json:"skips,omitempty"` // The records that it omits instead of stopping.
+	// As in ViewSpec. If absent, hidden records are omitted.
+	HiddenRows string `json:"hidden_rows,omitempty" schema:"enum=tombstone|omit"`
 	// In the response to a PUT: where the stages do not fit the topic's schema or records.
 	Warnings []string `json:"warnings,omitempty"`
 }

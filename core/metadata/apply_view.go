@@ -31,10 +31,13 @@ func (c PutView) apply(next *Image, at time.Time) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if old != nil && old.Topic == c.Topic && SameStages(old.Stages, stages) {
+	if c.HiddenRows != "" && c.HiddenRows != HiddenRowsOmit && c.HiddenRows != HiddenRowsTombstone {
+		return Result{}, errcode.New(errcode.InvalidRequest, "view %s: hidden_rows must be tombstone or omit, not %q", c.Name, clip(c.HiddenRows))
+	}
+	if old != nil && old.Topic == c.Topic && SameStages(old.Stages, stages) && old.HiddenRows == c.HiddenRows {
 		return Result{View: old}, nil
 	}
-	v := &View{Name: c.Name, Topic: c.Topic, Version: next.count(countView, c.Name), Stages: stages, UpdatedAt: at}
+	v := &View{Name: c.Name, Topic: c.Topic, Version: next.count(countView, c.Name), Stages: stages, UpdatedAt: at, HiddenRows: c.HiddenRows}
 	if old != nil {
 		v.FirstVersion = old.FirstVersion
 	} else if c.ReusesName {

@@ -76,6 +76,8 @@ type PutView struct {
 	Expected *uint64 `json:"expected,omitempty"` // as in SetPipeline
 	// ReusesName sets View.FirstVersion if the command creates the view.
 	ReusesName bool `json:"reuses_name,omitempty"`
+	// HiddenRows is as in View.
+	HiddenRows string `json:"hidden_rows,omitempty"`
 }
 
 // DeleteView removes a view.
@@ -230,7 +232,8 @@ func (c DeletePipeline) kind() (string, int) { return "delete_pipeline", since(2
 func (c PutView) kind() (string, int) {
 	return "put_view", max(since(2, c.Expected != nil), since(3, limitFuel(c.Stages)), since(4, grant(c.Stages)),
 		since(5, secured(c.Stages)), since(6, decodes(c.Stages)), since(7, c.ReusesName), since(8, needsTableVersion(c.Stages)),
-		since(9, prunes(c.Stages)), since(10, slices.ContainsFunc(c.Stages, func(s Stage) bool { return s.OnError == abi.OnErrorPause })))
+		since(9, prunes(c.Stages)), since(10, c.HiddenRows != ""),
+		since(10, slices.ContainsFunc(c.Stages, func(s Stage) bool { return s.OnError == abi.OnErrorPause })))
 }
 func (c DeleteView) kind() (string, int) { return "delete_view", since(2, c.Expected != nil) }
 func (c DeleteDerivation) kind() (string, int) {

@@ -183,7 +183,15 @@ type View struct {
 	FirstVersion uint64 `json:"first_version,omitempty"`
 	// Skips stay as long as the view reads the same topic. They need DefaultsVersion.
 	Skips []ViewSkip `json:"skips,omitempty"`
+	// HiddenRows is HiddenRowsTombstone, HiddenRowsOmit, or empty for a view that omits them without having chosen to.
+	HiddenRows string `json:"hidden_rows,omitempty"`
 }
+
+// The values of View.HiddenRows. They need DefaultsVersion.
+const (
+	HiddenRowsOmit      = "omit"
+	HiddenRowsTombstone = "tombstone" // a record with a key that the stages hide appears as a tombstone
+)
 
 // Derivation continuously runs a topic's records through a pipeline into other topics.
 type Derivation struct {

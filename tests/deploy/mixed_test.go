@@ -80,6 +80,8 @@ var features = []feature{
 // newFeatures need the format version of this release. They follow features.
 var newFeatures = []feature{
 	{"view skip masked --partition 0 --offset 0", ""},
+	{"view create deleting --topic rows --hidden-rows tombstone " + masking, ""},
+	{"derive create on-rows --topic rows --output out --reads rows " + masking, ""},
 }
 
 // mixedCluster is three brokers whose releases a test changes.

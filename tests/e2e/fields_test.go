@@ -59,7 +59,7 @@ func (f *fieldFlow) want(topic, want string, stages ...string) {
 	f.Helper()
 	f.views++
 	name := fmt.Sprint("view-", f.views)
-	args := []string{"view", "create", name, "--topic", topic}
+	args := []string{"view", "create", name, "--topic", topic, "--hidden-rows", "omit"}
 	for _, stage := range droppingFlags(stages) {
 		args = append(args, "-s", stage)
 	}

@@ -81,7 +81,7 @@ func TestCompactionWaitsForItsReaders(t *testing.T) {
 	}
 	run("sink create delivered --topic delivered --url " + endpoint.URL)
 	run("sink pause delivered")
-	run(`view create jobs --topic queued -s filter,config={"keep":"partition>=0"}`)
+	run(`view create jobs --topic queued --hidden-rows omit -s filter,config={"keep":"partition>=0"}`)
 	run("queue set queued --topic jobs")
 	for _, name := range topics {
 		produce(t, c, name, 0, "a=1", "b=1", "b=2")

@@ -111,7 +111,7 @@ func TestHiddenRowIsNotReportedAsDeleted(t *testing.T) {
 	b := harness.Start(t, harness.Options{})
 	c := b.Client(t)
 	compactedUsers(t, c, 2)
-	cliOutput(t, b, "view", "create", "public", "--topic", "users", "-s", `filter,config={"keep":"value.open == true"}`)
+	cliOutput(t, b, "view", "create", "public", "--topic", "users", "--hidden-rows", "omit", "-s", `filter,config={"keep":"value.open == true"}`)
 	produce(t, c, "users", 0, `ann={"open":true}`, `bob={"open":false}`, `{"id":7}={"open":true}`)
 	for key, partition := range map[string]string{"ann": "1", "bob": "1", "7": "0"} {
 		writeTombstone(t, b, "users", key, "--partition", partition)

@@ -102,7 +102,8 @@ func TestRowObeysViews(t *testing.T) {
 	admin, cli, reader := securedReader(t)
 	compactedUsers(t, admin, 1)
 	produce(t, admin, "users", 0, `bob={"id":1,"mail":"b@x.org"}`, `bob={"id":2,"mail":"b@x.org"}`, `ann={"id":1,"mail":"a@x.org"}`)
-	cli("view", "create", "public", "--topic", "users", "-s", `filter,config={"keep":"value.id == 1"}`, "-s", `redact,config={"mask":["mail"]}`)
+	cli("view", "create", "public", "--topic", "users", "--hidden-rows", "omit",
+		"-s", `filter,config={"keep":"value.id == 1"}`, "-s", `redact,config={"mask":["mail"]}`)
 	wantRowOf(t, reader.Client, "public", "ann", `{"id":1,"mail":"[redacted]"}`)
 	_, dropped := reader.Tables().Row(deadline(t), "public", []byte("bob"))
 	_, absent := reader.Tables().Row(deadline(t), "public", []byte("eve"))

@@ -70,6 +70,7 @@ type Traits struct {
 	UsesWholeValue bool // it stores the whole value, or looks it up
 	KeepsInvalid   bool // a value that it cannot read passes unchanged
 	Undescribed    bool // Value and Copies do not account for one of its settings, which could hide a copy
+	Drops          bool // one of its settings is "drop", so it can omit a record without an error
 	ExpectsRows    bool // it keeps the records that have a row; for a deny list, no row is the usual result
 	TextRows       bool // it copies a row as one string
 
@@ -164,10 +165,14 @@ func Describe(plugin string, config []byte) *Traits {
 	return t.(*Traits)
 }
 
+// dropSettings are the settings whose value "drop" omits records that have a value.
+var dropSettings = []string{"on_invalid", "on_missing", "on_found", "on_binary", "missing", "found"}
+
 func describe(plugin string, config []byte) *Traits {
 	var s settings
 	_ = json.Unmarshal(config, &s) // the plugin refuses a wrong configuration
 	t := &Traits{Plugin: plugin, GroupBy: "key", Tombstones: s.text("tombstones"), KeepsInvalid: s["on_invalid"] == "keep"}
+	t.Drops = slices.ContainsFunc(dropSettings, func(name string) bool { return s[name] == "drop" })
 	t.Value.Moves = []schema.Move{schema.Stay}
 	t.Output = func(in, _ *schema.FieldTree) *schema.FieldTree { return in.Moved(t.Value) }
 	if describer, found := describers[plugin]; found {

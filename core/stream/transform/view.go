@@ -26,6 +26,8 @@ type Read struct {
 	Limit     int    // bytes after which no further batch is run
 	// Until is the time after which no further batch is run; zero for none. The first batch is always run.
 	Until time.Time
+	// Tombstones stands for metadata.HiddenRowsTombstone. It must be the same in all reads through a Pipeline.
+	Tombstones bool
 }
 
 // maxViewBatch bounds the batches that a view makes. Larger ones than a topic can have are given in parts.
@@ -178,7 +180,7 @@ func (r Read) through(ctx context.Context, x *Transformer, v *viewed, from int64
 		r.count(x, from)
 		if behind() <= from { // Run has shortened the part
 			x.Skip()
-		} else if err := x.Keep(); err != nil {
+		} else if err := x.keep(r.tombstones(x)); err != nil {
 			return from, fmt.Errorf("read %s: %w", r.Source, err)
 		}
 	}
@@ -186,6 +188,30 @@ func (r Read) through(ctx context.Context, x *Transformer, v *viewed, from int64
 		return from, fmt.Errorf("read %s: %w", r.Source, err)
 	}
 	return behind(), stop
+}
+
+// tombstones returns one for each record with a key that the last run has hidden, if the view has them.
+func (r Read) tombstones(x *Transformer) (tombstones []pipeline.Emitted) {
+	if !r.Tombstones || x.Result.Unchanged() {
+		return nil
+	}
+	shown := x.emitted(nil)
+	for i := range x.Records() {
+		for len(shown) > 0 && shown[0].Source < i {
+			shown = shown[1:]
+		}
+		if row := &x.Records()[i]; row.Key != nil && (len(shown) == 0 || shown[0].Source > i) {
+			tombstones = append(tombstones, pipeline.Emitted{Record: HiddenRow(row), Source: i})
+		}
+	}
+	return tombstones
+}
+
+// HiddenRow returns the tombstone that stands for a hidden record with a key. It omits the headers, which no stage has masked.
+func HiddenRow(row *record.Record) *record.Record {
+	tombstone := &record.Record{Key: row.Key, Timestamp: row.Timestamp, OffsetDelta: row.OffsetDelta}
+	hopcount.Sinks.Keep(tombstone, row)
+	return tombstone
 }
 
 // runToPause runs the part at hand. If a record from an offset on pauses the read, it ends the part before that record, and

@@ -36,6 +36,7 @@ type (
 	Candidate          = api.Candidate
 	Comparison         = api.Comparison
 	View               = api.View
+	ViewSpec           = api.ViewSpec
 	DerivationSpec     = api.DerivationSpec
 	DerivationInput    = api.DerivationInput
 	JoinCounts         = api.JoinCounts
@@ -80,6 +81,12 @@ const (
 	OnErrorDrop       = api.OnErrorDrop
 	OnErrorDeadLetter = api.OnErrorDeadLetter
 	OnErrorPause      = api.OnErrorPause
+)
+
+// The values of ViewSpec.HiddenRows.
+const (
+	HiddenRowsTombstone = api.HiddenRowsTombstone
+	HiddenRowsOmit      = api.HiddenRowsOmit
 )
 
 // The values of DerivationSpec.Reads.

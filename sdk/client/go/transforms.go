@@ -132,9 +132,14 @@ func (c *Client) DeletePipeline(ctx context.Context, topic string, conditions ..
 
 // PutView makes or replaces a view of a topic.
 func (c *Client) PutView(ctx context.Context, name, topic string, stages []Stage, conditions ...Condition) (*View, error) {
+	return c.PutViewSpec(ctx, name, ViewSpec{Topic: topic, Stages: stages}, conditions...)
+}
+
+// PutViewSpec is PutView with all settings. A view that filters a compacted topic needs ViewSpec.HiddenRows.
+func (c *Client) PutViewSpec(ctx context.Context, name string, spec ViewSpec, conditions ...Condition) (*View, error) {
 	out := new(View)
 	r := put("set view "+name, "/v1/views/"+seg(name)).under(conditions)
-	if err := c.doJSON(ctx, r, api.ViewSpec{Topic: topic, Stages: stages}, out); err != nil {
+	if err := c.doJSON(ctx, r, spec, out); err != nil {
 		return nil, err
 	}
 	return out, nil

@@ -50,6 +50,7 @@ export function defaults({ topic, pipeline, kind, output }: Intent) {
     output,
     outputExists: pipeline?.output !== undefined,
     startFrom: pipeline?.start_from ?? "earliest",
+    hiddenRows: pipeline?.hidden_rows ?? "",
     percent,
     allWrites: allWritesOf(pipeline),
   };
@@ -75,7 +76,7 @@ export function actionOf(intent: Intent, settings = defaults(intent)): Action {
         allWrites: allWrites === allWritesOf(pipeline) ? undefined : allWrites,
       };
     case "view":
-      return { kind, topic, stages, version, name };
+      return { kind, topic, stages, version, name, hiddenRows: settings.hiddenRows || undefined };
     case "derive":
       return {
         kind,
@@ -162,6 +163,15 @@ export function ActionDialog({ intent, obstacle, warnings, outcomes, onOutputCha
       {rollsBack && <RollbackTarget query={target} version={action.version} />}
       {kind === "canary" && text("percent", "Percent of keys")}
       {named && !pipeline && text("name", kind === "view" ? "View name" : "Derivation name")}
+      {kind === "view" && topic.effective_config["cleanup.policy"]?.includes("compact") && (
+        <Field label="Hidden rows" hint="Required if the stages can hide a row.">
+          <select value={settings.hiddenRows} onChange={(e) => set({ hiddenRows: e.target.value })}>
+            {!pipeline?.hidden_rows && <option value="">Not chosen</option>}
+            <option value="tombstone">Send tombstones, which reveal the keys</option>
+            <option value="omit">Omit them, so that readers keep stale rows</option>
+          </select>
+        </Field>
+      )}
       {kind === "derive" && !pipeline && (
         <div className="columns">
           {text(

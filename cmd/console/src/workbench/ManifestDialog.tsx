@@ -6,11 +6,12 @@ import { manifestOf, type Owner } from "./manifest";
 import { nameError, reference } from "./model";
 
 function ownerOf({ kind, topic: { name: topic }, pipeline, inputs, output }: Intent, name: string): Owner {
-  const { start_from, idle_timeout_ms } = pipeline ?? {};
+  const { start_from, idle_timeout_ms, hidden_rows } = pipeline ?? {};
   const paused = pipeline?.pause_reason ? undefined : pipeline?.paused; // only a user's pause is a setting
-  if (kind === "view") return { kind, name, topic };
+  const settings = { start_from, idle_timeout_ms, reads: pipeline?.reads_by_default ? undefined : pipeline?.reads };
+  if (kind === "view") return { kind, name, topic, hidden_rows };
   const sources = inputs ? { inputs } : { topic };
-  if (kind === "derive") return { kind: "derivation", name, ...sources, output, start_from, idle_timeout_ms, paused };
+  if (kind === "derive") return { kind: "derivation", name, ...sources, output, ...settings, paused };
   return { kind: "pipeline", topic, all_writes: allWritesOf(pipeline) ? undefined : false };
 }
 

@@ -12,7 +12,7 @@ export type Action = { topic: string; version: number; allowMixed?: boolean } & 
   | { kind: "activate"; stages: Stage[]; allWrites?: boolean }
   | { kind: "try"; stages: Stage[]; active: Stage[]; percent?: number }
   | { kind: "promote" | "rollback" | "delete" }
-  | { kind: "view"; stages: Stage[]; name: string }
+  | { kind: "view"; stages: Stage[]; name: string; hiddenRows?: string }
   | {
       kind: "derive";
       stages: Stage[];
@@ -57,7 +57,7 @@ export async function perform(action: Action): Promise<Pipeline | null> {
     case "rollback":
       return change("POST", `${pipeline}/${action.kind}`, action);
     case "view":
-      return change("PUT", urlOf("view", action.name), action, withStages({ topic }));
+      return change("PUT", urlOf("view", action.name), action, withStages({ topic, hidden_rows: action.hiddenRows }));
     case "derive": {
       const { name, inputs, output, createOutput, startFrom } = action;
       const definition = withStages({ topic, inputs, output, start_from: startFrom });

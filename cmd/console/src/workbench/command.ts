@@ -32,8 +32,10 @@ function actionSteps(action: Action, stages: string[][]): string[] {
       const share = action.percent ? ["--percent", String(action.percent)] : [];
       return [wasmill("pipeline try", [topic], [...share, ...condition], stages)];
     }
-    case "view":
-      return [wasmill("view create", [action.name], ["--topic", topic, ...condition], stages)];
+    case "view": {
+      const hidden = action.hiddenRows ? ["--hidden-rows", action.hiddenRows] : [];
+      return [wasmill("view create", [action.name], ["--topic", topic, ...hidden, ...condition], stages)];
+    }
     case "derive": {
       const sources = action.inputs?.flatMap((input) => ["--input", inputArgument(input)]) ?? ["--topic", topic];
       const flags = [...sources, "--output", action.output, "--start-from", action.startFrom, ...condition];

@@ -7,7 +7,7 @@ import { scriptText, unusedModuleName, type Stage } from "./model";
 /** The write pipeline, view or derivation that has the stages. */
 export type Owner =
   | { kind: "pipeline"; topic: string; all_writes?: boolean }
-  | { kind: "view"; name: string; topic: string }
+  | { kind: "view"; name: string; topic: string; hidden_rows?: string }
   | {
       kind: "derivation";
       name: string;
@@ -17,6 +17,7 @@ export type Owner =
       output: string;
       start_from?: string;
       idle_timeout_ms?: number;
+      reads?: string;
       paused?: boolean;
     };
 

@@ -39,6 +39,10 @@ export interface Pipeline {
   inputs?: DerivationInput[];
   start_from?: string;
   idle_timeout_ms?: number;
+  reads?: string;
+  reads_by_default?: boolean;
+  /** Of a view. */
+  hidden_rows?: string;
   paused?: boolean;
   pause_reason?: string;
   version: number;

@@ -164,9 +164,10 @@ func (svc *Transforms) ViewCommand(ctx context.Context, name string, spec api.Vi
 	if err := svc.refuseOtherTopic(ctx, name, spec.Topic); err != nil {
 		return c, err
 	}
-	c = metadata.PutView{Name: name, Topic: spec.Topic, Stages: stages, Expected: expected}
+	c = metadata.PutView{Name: name, Topic: spec.Topic, Stages: stages, Expected: expected, HiddenRows: spec.HiddenRows}
 	c.ReusesName = c.NameWasUsed(svc.Meta.Image())
-	return c, nil
+	err := svc.checkHiddenRows(ctx, &c)
+	return c, err
 }
 
 // Views implements broker.Broker.Views.

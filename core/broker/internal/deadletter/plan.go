@@ -140,6 +140,10 @@ func (r *replay) planDerivation(ctx context.Context, l letter, to route, write *
 	if err != nil {
 		return err
 	}
+	if d.OnRows() {
+		return refuse("derivation %q reads rows, and the dead letter may be an outdated version of its row; "+
+			"write the row to the source again, or rebuild the derivation", d.Name)
+	}
 	if l.precedes(d) && !r.Again {
 		return refuse("derivation %q was replayed or re-created and may have processed the record again; "+
 			"if its output lacks the record, replay the dead letter with again (--again)", d.Name)

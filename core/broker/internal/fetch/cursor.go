@@ -8,6 +8,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/storage/partition"
 	"github.com/wasmill/wasmill/core/stream/transform"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -23,6 +24,7 @@ type cursor struct {
 	topic   *catalog.TopicState // nil if there is none
 	local   replicaSource
 	through *transform.Pipeline // a view's, or the request's own; nil for none
+	deletes bool                // see transform.Read.Tombstones
 	guests  *catalog.Guests     // memory for it, or for a search
 	at      int64               // scanned to: moves past records that a pipeline leaves out
 	until   time.Time           // when the current pass starts no further batch
@@ -60,6 +62,7 @@ func (r *Reader) openCursor(ctx context.Context, fp FetchPartition, followers bo
 			err = v.Read.Err()
 		case v != nil && v.Read.Acquire():
 			c.through, c.guests = v.Read, r.Guests.Of(&v.Guests)
+			c.deletes = v.Meta.HiddenRows == metadata.HiddenRowsTombstone
 		case v != nil && r.Lifetime.Err() == nil:
 			// The view's pipeline was closed between the look at the table and Acquire, because the view was
 			// replaced or deleted: the table says so already, as pipelines are closed after it is published.
@@ -132,7 +135,7 @@ func (c *cursor) readThrough(ctx context.Context, dst []byte, limit int) (partit
 	defer keepBuffer(raw)
 	read := transform.Read{
 		Pipeline: c.through, Name: c.asked.Topic, Partition: c.asked.Partition, Source: c.source().Name(), Limit: limit,
-		Until: c.until, AdHoc: len(c.asked.Stages) > 0,
+		Until: c.until, AdHoc: len(c.asked.Stages) > 0, Tombstones: c.deletes,
 	}
 	out := partition.Fetched{Batches: dst, Next: c.at}
 	for scanned := 0; scanned == 0 || scanned < maxScanBytes && !read.Expired(); {

@@ -31,7 +31,8 @@ func TestCompactedTopic(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := b.PutView(t.Context(), "seen", api.ViewSpec{Topic: "table", Stages: []api.Stage{{Module: "identity", Version: m.Version}}}, nil); err != nil {
+	view := api.ViewSpec{Topic: "table", Stages: []api.Stage{{Module: "identity", Version: m.Version}}, HiddenRows: api.HiddenRowsOmit}
+	if _, _, err := b.PutView(t.Context(), "seen", view, nil); err != nil {
 		t.Fatal(err)
 	}
 	want, written := map[string]string{}, 0

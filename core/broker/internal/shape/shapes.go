@@ -87,7 +87,7 @@ func View(m *metadata.View) *api.View {
 		return nil
 	}
 	return &api.View{
-		Name: m.Name, Topic: m.Topic, Version: m.Version, Stages: Stages(m.Stages), UpdatedAt: m.UpdatedAt,
+		Name: m.Name, Topic: m.Topic, Version: m.Version, Stages: Stages(m.Stages), UpdatedAt: m.UpdatedAt, HiddenRows: m.HiddenRows,
 		Skips: Convert(m.Skips, func(s metadata.ViewSkip) api.ViewSkip { return api.ViewSkip(s) }),
 	}
 }

@@ -9,7 +9,9 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/connect/sink"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/stream/transform"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
@@ -146,6 +148,9 @@ func (s *scanner) runView(ctx context.Context, base int64, in []record.Record) (
 		var failure *sink.Refusal
 		if out[i] == nil && (verdict.Discarded || verdict.Kind != pipeline.Dropped) {
 			failure = &sink.Refusal{Reason: fmt.Sprintf("%s in view %q rejected or failed on the record", view.StageName(verdict.Stage), p.source.name)}
+		}
+		if out[i] == nil && (failure == nil || verdict.Discarded) && in[i].Key != nil && p.view.Meta.HiddenRows == metadata.HiddenRowsTombstone {
+			out[i], failure = transform.HiddenRow(&in[i]), nil
 		}
 		identity.Timestamp = in[i].Timestamp
 		if !s.visit(base+int64(in[i].OffsetDelta), &identity, out[i], failure) {

@@ -2834,6 +2834,8 @@ export interface View {
   stop?: ViewStop;
   /** The records that it omits instead of stopping. */
   skips?: ViewSkip[];
+  /** As in ViewSpec. If absent, hidden records are omitted. */
+  hidden_rows?: "tombstone" | "omit";
   /** In the response to a PUT: where the stages do not fit the topic's schema or records. */
   warnings?: string[];
 }
@@ -2854,6 +2856,8 @@ export interface ViewSpec {
   topic: string;
   /** The stages in order. */
   stages: Stage[] | null;
+  /** What readers get for a record that the stages hide: a tombstone with its key, or nothing. A view that begins to filter a compacted topic needs it. If absent, an existing view keeps its value. */
+  hidden_rows?: "tombstone" | "omit";
 }
 
 /** ViewStop is a record at which on_error=pause stops the readers of a view. */

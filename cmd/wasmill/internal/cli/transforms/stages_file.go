@@ -19,7 +19,8 @@ import (
 // which is passed over.
 type stagesFile struct {
 	client.DerivationSpec
-	AllWrites *bool `json:"all_writes"` // of a write pipeline
+	AllWrites  *bool  `json:"all_writes"`  // of a write pipeline
+	HiddenRows string `json:"hidden_rows"` // of a view
 
 	ID        json.RawMessage `json:"id"`
 	Name      json.RawMessage `json:"name"`

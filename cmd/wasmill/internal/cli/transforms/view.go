@@ -1,6 +1,7 @@
 package transforms
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -39,7 +40,7 @@ pipeline that runs when records are read. Records keep their offsets.`,
 func (a commands) viewCreate() *cobra.Command {
 	var f stageFlags
 	var condition conditionFlag
-	var topic string
+	var topic, hiddenRows string
 	cmd := &cobra.Command{
 		Use:     "create VIEW",
 		Aliases: []string{"set"},
@@ -50,7 +51,7 @@ func (a commands) viewCreate() *cobra.Command {
 		Args:              cmdline.Args(1, 1),
 		ValidArgsFunction: a.Arguments(completion.Views),
 		RunE: func(cmd *cobra.Command, given []string) error {
-			in, err := f.read(cmd, a.In)
+			in, err := f.readAll(cmd, a.In)
 			if err != nil {
 				return err
 			}
@@ -60,8 +61,9 @@ func (a commands) viewCreate() *cobra.Command {
 			if topic == "" {
 				return exit.Usagef(cmd, "specify the topic with --topic")
 			}
+			spec := client.ViewSpec{Topic: topic, Stages: in.Stages, HiddenRows: cmp.Or(hiddenRows, in.HiddenRows)}
 			return a.WithClient(func(c *client.Client) error {
-				v, err := c.PutView(cmd.Context(), given[0], topic, in.Stages, condition.conditions()...)
+				v, err := c.PutViewSpec(cmd.Context(), given[0], spec, condition.conditions()...)
 				if err != nil {
 					return err
 				}
@@ -72,6 +74,8 @@ func (a commands) viewCreate() *cobra.Command {
 	f.register(cmd, a.Env)
 	condition.registerPut(cmd)
 	cmd.Flags().StringVarP(&topic, "topic", "t", "", "source topic of the view")
+	cmd.Flags().StringVar(&hiddenRows, "hidden-rows", "", "what readers get for a hidden row of a compacted topic: tombstone, which reveals its key, or omit (default: unchanged)")
+	completion.Values(cmd, "hidden-rows", client.HiddenRowsTombstone, client.HiddenRowsOmit)
 	completion.Flag(cmd, "topic", a.Names(completion.Topics))
 	return cmd
 }
@@ -129,6 +133,9 @@ func (a commands) showView(v *client.View) error {
 	unescapeConfigs(v.Stages)
 	return a.Output(v, func(w io.Writer) error {
 		fmt.Fprintf(w, "View     %s\nTopic    %s\nVersion  %d\nUpdated  %s\n\n", v.Name, v.Topic, v.Version, display.When(v.UpdatedAt))
+		if v.HiddenRows != "" {
+			fmt.Fprintf(w, "Hidden rows: %s\n\n", v.HiddenRows)
+		}
 		if v.Stop != nil {
 			fmt.Fprintf(w, "Its %s\n\n", display.Plain(health.DescribeStop(v.Stop)))
 		}

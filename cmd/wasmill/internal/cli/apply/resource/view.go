@@ -10,9 +10,10 @@ import (
 
 // View is a topic that is read through stages.
 type View struct {
-	Name   string `json:"name" manifest:"required"`
-	Topic  string `json:"topic" manifest:"required"`
-	Stages Stages `json:"stages" manifest:"required"`
+	Name       string `json:"name" manifest:"required"`
+	Topic      string `json:"topic" manifest:"required"`
+	HiddenRows string `json:"hidden_rows,omitempty" doc:"tombstone or omit: what readers get for a hidden row. Required to filter a compacted topic."`
+	Stages     Stages `json:"stages" manifest:"required"`
 
 	version uint64
 }
@@ -27,7 +28,7 @@ func listViews(ctx context.Context, c *Cluster) (list []Resource, err error) {
 		if len(v.Stages) == 0 {
 			list = append(list, Unreadable{name: v.Name})
 		} else {
-			list = append(list, &View{v.Name, v.Topic, liveStages(modules, v.Stages), v.Version})
+			list = append(list, &View{v.Name, v.Topic, v.HiddenRows, liveStages(modules, v.Stages), v.Version})
 		}
 	}
 	return list, err
@@ -41,6 +42,9 @@ func (v *View) stages() Stages { return v.Stages }
 // Load implements Resource.
 func (v *View) Load(r *Report) {
 	r.checkName("name", KindView, v.Name)
+	if v.HiddenRows != "" && v.HiddenRows != api.HiddenRowsTombstone && v.HiddenRows != api.HiddenRowsOmit {
+		r.Problem("hidden_rows", "%q is invalid; use tombstone or omit", v.HiddenRows)
+	}
 	v.Stages.load(r, abi.PlaceView, v.Name)
 }
 
@@ -58,6 +62,7 @@ func (v *View) Plan(ctx context.Context, p *Planning) error {
 			p.conflict("topic", "view %s reads %s, which cannot be changed, because its consumers would keep their offsets "+
 				"and skip records; give the view a new name", v.Name, live.Topic)
 		}
+		p.compare("hidden_rows", live.HiddenRows, cmp.Or(v.HiddenRows, live.HiddenRows))
 		return v.Stages.plan(ctx, p, live.Stages, "")
 	}
 	if err := p.checkSourceName(ctx, Ref{KindView, v.Name}); err != nil {
@@ -73,10 +78,11 @@ func (v *View) Put(ctx context.Context, c *Cluster, live Resource) error {
 		return err
 	}
 	old := cmp.Or[Resource](live, new(View)).(*View)
-	if c.collects(api.DeploymentChange{Kind: KindView, Name: v.Name, Version: &old.version, View: &api.ViewSpec{Topic: v.Topic, Stages: stages}}) {
+	spec := api.ViewSpec{Topic: v.Topic, Stages: stages, HiddenRows: v.HiddenRows}
+	if c.collects(api.DeploymentChange{Kind: KindView, Name: v.Name, Version: &old.version, View: &spec}) {
 		return nil
 	}
-	stored, err := c.PutView(ctx, v.Name, v.Topic, stages, c.ifVersion(old.version)...)
+	stored, err := c.PutViewSpec(ctx, v.Name, spec, c.ifVersion(old.version)...)
 	if err == nil {
 		c.warnAll(stored.Warnings)
 	}
