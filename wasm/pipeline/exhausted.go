@@ -35,9 +35,9 @@ func (r *run) exhausted(i int, reason string) error {
 
 // each runs records [a, b) one by one. Where a module ran out of fuel, halves would use all of it up again and again on
 // the way to the record that it loops on.
-func (r *run) each(a, b int) error {
+func (r *run) each(a, b int, searching bool) error {
 	for i := a; i < b; i++ {
-		if err := r.process(i, i+1, true); err != nil {
+		if err := r.process(i, i+1, searching); err != nil {
 			return err
 		}
 	}

@@ -37,11 +37,13 @@ type Input struct {
 	Trial *engine.Trial
 	// From is the index of the first stage to run, for records that have passed the earlier ones. That stage must exist.
 	From int
+	// To, unless 0, is the index after the last stage to run. The records that this stage passes on are the result.
+	To int
 }
 
-// keepsState reports whether a run that starts at a stage needs state.
-func (p *Pipeline) keepsState(from int) bool {
-	return len(p.stateNames) > 0 && slices.ContainsFunc(p.stages[from:], func(s *stage) bool { return s.stateful })
+// keepsState reports whether a run of the stages [from, to) needs state.
+func (p *Pipeline) keepsState(from, to int) bool {
+	return len(p.stateNames) > 0 && slices.ContainsFunc(p.stages[from:to], func(s *stage) bool { return s.stateful })
 }
 
 // Rekeying is a record that has passed a stage with StageSpec.Rekeys. It is valid during the call.
@@ -59,6 +61,7 @@ type Leaving struct {
 	Partition      int32  // of Topic; abi.ByKey: any
 	Last           bool   // it comes from the last stage
 	DeadLetter     bool   // the broker routes it, as on_error says, and not the module
+	Recalled       bool   // it comes from state, and not from a stage: it may be refused, but not changed
 }
 
 // canSplit reports whether a run may end with ErrSplit.

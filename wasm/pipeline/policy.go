@@ -194,7 +194,7 @@ func (r *run) deadLetter(i int, c cause, topic string) bool {
 	r.outcome.DeadLettered++
 	r.note(i, c.code, c.message)
 	r.fault(i, Fault{Outcome: OutcomeDeadLettered, Message: c.message})
-	r.out.Routed = append(r.out.Routed, Emitted{Record: letter, Source: source, Topic: topic, Partition: abi.ByKey})
+	r.out.Routed = append(r.out.Routed, Emitted{Record: letter, Source: source, Topic: topic, Partition: abi.ByKey, DeadLetter: true})
 	return true
 }
 

@@ -40,6 +40,7 @@ type Emitted struct {
 	Source         int    // index of the input record that it comes from
 	Extra          bool   // Own: not the first of its source, so it has no offset among the input's; OffsetDelta is -1
 	Intact         bool   // Own: it is its source, unchanged
+	DeadLetter     bool   // Routed: as in Leaving
 	Partition      int32  // Routed; abi.ByKey: the broker chooses
 	Topic          string // Routed
 }
@@ -58,6 +59,7 @@ type Result struct {
 	Routed   []Emitted // records of other topics
 	Faults   []Fault   // in the order in which they occurred
 	Lookups  []Lookups // of the stages that have read tables
+	Composer any       // the memory of a caller that uses Compose; no run changes it
 
 	outcomes []Outcome // beside Verdicts
 

@@ -47,21 +47,22 @@ func (p *Pipeline) Run(ctx context.Context, in Input, out *Result) error {
 		Topic: in.Topic, Partition: in.Partition, Place: p.place,
 		BaseTimestamp: in.Records[0].Timestamp, BaseOffset: in.BaseOffset, Principal: in.Principal,
 	}
-	mark := 0
-	if p.keepsState(in.From) {
-		if err := r.openState(); err != nil {
+	mark, to := 0, cmp.Or(in.To, len(p.stages))
+	if p.keepsState(in.From, to) {
+		var err error
+		if r.state, err = p.StateFor(ctx, &r.in); err != nil {
 			return err
 		}
 		mark = r.state.Table.Mark()
 	}
 	r.from = r.firstSet()
-	for i, s := range p.stages {
+	for i, s := range p.stages[:to] {
 		if i < in.From {
 			continue
 		}
 		r.to = &out.sets[i%2]
 		r.to.reset()
-		r.last = i == len(p.stages)-1
+		r.last = i == to-1
 		if err := r.stage(s); err != nil {
 			if r.state != nil {
 				r.state.Table.Rollback(mark)
@@ -175,6 +176,9 @@ func (r *run) calls() error {
 // What bounds the cost of a batch is that there are fewer than two calls for each record, and hardly more than one
 // where the module fails on all, as calls that are likely to fail are not tried with many records.
 func (r *run) process(a, b int, searching bool) error {
+	if r.tables.enter != nil && b-a > 1 {
+		return r.each(a, b, searching)
+	}
 	s := r.current
 	grown := r.made()-r.out.sharingBytes()-r.out.narrowing.waste > maxRunBytes // as with whole values
 	if grown || r.state.growth() > maxCheckpointBytes {
@@ -218,7 +222,7 @@ func (r *run) process(a, b int, searching bool) error {
 	loops := engine.IsOutOfFuel(err)
 	switch {
 	case b-a > 1 && loops:
-		return r.each(a, b)
+		return r.each(a, b, true)
 	case b-a > 1:
 		return r.halves(a, b)
 	case loops:
@@ -243,6 +247,7 @@ func (r *run) noteSuccess() {
 // selectRecords makes records [a, b) of r.from the input of the next call.
 func (r *run) selectRecords(a, b int) {
 	r.call.Records = r.input(a, b)
+	r.tables.noteCall(r.source(a))
 	if r.current.comparesKeys && r.current.stateful && !r.call.Timer {
 		r.call.Records = r.state.compared(r.call.Records)
 	}

@@ -75,15 +75,15 @@ func WithState(ctx context.Context, s *State) context.Context {
 	return context.WithValue(ctx, stateKey{}, s)
 }
 
-func (r *run) openState() error {
-	if r.state, _ = r.ctx.Value(stateKey{}).(*State); r.state != nil {
-		return nil
+// StateFor returns the state of a run: that of WithState, or else an empty one for a trial.
+func (p *Pipeline) StateFor(ctx context.Context, in *Input) (*State, error) {
+	if s, _ := ctx.Value(stateKey{}).(*State); s != nil {
+		return s, nil
 	}
-	if r.in.Trial == nil {
-		return fmt.Errorf("pipeline %s: %w", r.pipeline.name, ErrStatePlace)
+	if in.Trial == nil {
+		return nil, fmt.Errorf("pipeline %s: %w", p.name, ErrStatePlace)
 	}
-	r.state = &State{Table: state.NewTable(nil, state.Usage{}), Begin: math.MinInt64, End: math.MaxInt64}
-	return nil
+	return &State{Table: state.NewTable(nil, state.Usage{}), Begin: math.MinInt64, End: math.MaxInt64}, nil
 }
 
 // firstSet returns the records that the first stage sees.

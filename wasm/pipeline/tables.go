@@ -23,6 +23,8 @@ type TableHook struct {
 	// Wrap is called once per run for each stage that has tables, which then reads the result. live is valid until the
 	// stage ends. Errors have the meaning that they have for a TableReader.
 	Wrap func(stage int, live abi.Tables) abi.Tables
+	// Enter, if set, gives each record a call of its own in those stages. It precedes the call, and gets the record's source.
+	Enter func(source int)
 }
 
 type tableHookKey struct{}
@@ -30,6 +32,12 @@ type tableHookKey struct{}
 // WithTables returns a context for runs whose lookups pass through h.
 func WithTables(ctx context.Context, h *TableHook) context.Context {
 	return context.WithValue(ctx, tableHookKey{}, h)
+}
+
+// HookOf returns the hook that WithTables has set, or nil.
+func HookOf(ctx context.Context) *TableHook {
+	hook, _ := ctx.Value(tableHookKey{}).(*TableHook)
+	return hook
 }
 
 // tablesOf returns engine.LogLine.Tables for the last of the stages. Its input can contain rows that earlier stages read.
@@ -46,8 +54,15 @@ func tablesOf(stages []StageSpec) string {
 type stageTables struct {
 	names  []string
 	source abi.Tables
+	enter  func(source int) // see TableHook
 	found  int64
 	missed int64
+}
+
+func (t *stageTables) noteCall(source int) {
+	if t.enter != nil {
+		t.enter(source)
+	}
 }
 
 // Lookups counts what one stage has asked its tables during a run.
@@ -86,8 +101,8 @@ func (r *run) callsWithTables() error {
 	}
 	defer live.Close()
 	r.tables = stageTables{names: s.tables, source: live}
-	if hook, _ := r.ctx.Value(tableHookKey{}).(*TableHook); hook != nil {
-		r.tables.source = hook.Wrap(s.index, live)
+	if hook := HookOf(r.ctx); hook != nil {
+		r.tables.source, r.tables.enter = hook.Wrap(s.index, live), hook.Enter
 	}
 	r.call.Tables = &r.tables
 	defer func() { r.call.Tables, r.tables = nil, stageTables{} }()
