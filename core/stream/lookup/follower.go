@@ -104,8 +104,10 @@ func (t *table) follow(ctx context.Context, last error) (err error) {
 	if f.rows, err = t.newRows(ctx, t.cache); err != nil {
 		return err
 	}
+	f.rows.notify = func(pending map[string]entry) { t.watchers.noteKeys(t, pending) }
 	defer func() {
 		t.publish(&status{began: time.Now()})
+		t.watchers.noteAll(t.id) // the next copy does not learn which rows were deleted meanwhile
 		f.rows.drop(err)
 	}()
 	for ctx.Err() == nil {

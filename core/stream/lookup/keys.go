@@ -64,6 +64,9 @@ func (d *keyDecoder) stored(ctx context.Context, t *table, r *rows, key []byte) 
 	case names != nil && len(names) != len(r.keyNames()):
 		r.names.Store(&names)
 		clear(d.names) // they derive from the earlier names
+		if names.renames() {
+			t.watchers.noteAll(t.id)
+		}
 	case k.Text == nil:
 		if k = d.Normalize(key, nil); bytes.Equal(k.Text, key) {
 			return key, nil, nil

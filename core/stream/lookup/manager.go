@@ -81,6 +81,7 @@ type Manager struct {
 	followers sync.WaitGroup // and the passes over fillers
 	inspector inspector
 	routes    namedRoutes
+	watchers  watchers
 
 	mu      sync.RWMutex // guards the fields below; cache does not change once a table exists
 	tables  map[metadata.TopicID]*table

@@ -111,6 +111,14 @@ func (b *Binding) Version() (sum uint64, ready bool) {
 
 // Open implements pipeline.StageSpec.OpenTables.
 func (b *Binding) Open(ctx context.Context) (pipeline.TableReader, error) {
+	r, err := b.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+func (b *Binding) open(ctx context.Context) (*reader, error) {
 	fresh := !b.synced.Load() || b.manager.SyncEveryRun
 	if fresh {
 		if err := b.sync(ctx, false); err != nil { // an open transaction may be that of the run's producer
@@ -159,12 +167,20 @@ var readers = sync.Pool{New: func() any { return new(reader) }}
 
 // Get implements pipeline.TableReader.
 func (r *reader) Get(name string, key []byte) (value []byte, found bool, err error) {
+	t, err := r.table(name)
+	if err != nil {
+		return nil, false, err
+	}
+	return r.get(t, key)
+}
+
+func (r *reader) table(name string) (*openTable, error) {
 	for i := range r.tables {
 		if t := &r.tables[i]; t.table.name == name {
-			return r.get(t, key)
+			return t, nil
 		}
 	}
-	return nil, false, fmt.Errorf("the stage has no table %.64q", name)
+	return nil, fmt.Errorf("the stage has no table %.64q", name)
 }
 
 func (r *reader) get(t *openTable, key []byte) (value []byte, found bool, err error) {

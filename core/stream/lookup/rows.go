@@ -47,6 +47,7 @@ type rows struct {
 	writes  atomic.Uint64 // changes only under filling
 
 	// Only the writer uses these.
+	notify  func(pending map[string]entry) // follows a flush; may be nil
 	usage   usage
 	pending map[string]entry // by stored key; nil deletes
 	size    int              // of pending, in bytes
@@ -147,6 +148,9 @@ func (r *rows) flush(ctx context.Context) error {
 		return err
 	}
 	r.updateCache()
+	if r.notify != nil {
+		r.notify(r.pending)
+	}
 	clear(r.pending)
 	r.size = 0
 	return r.store.RefreshFilter(ctx, r.usage.entries)
