@@ -121,6 +121,7 @@ func (s *segment) withTables(ctx context.Context) (context.Context, error) {
 	s.End = end
 	if w := s.task.commit; earlier != nil && (!w.Refused() || w.Repeating() || w.Unverified() != nil) {
 		s.answers.Earlier = *earlier
+		s.task.reruns.checkAll() // the tables may have changed since
 	}
 	return pipeline.WithTables(ctx, s.answers.Hook()), s.pipeline.SyncTables(ctx)
 }

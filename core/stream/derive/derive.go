@@ -8,6 +8,7 @@
 //	transform  segment.transform  runs records and ticks through the stages, from an input to an output
 //	write      segment.write      appends the results with the task's position (package commit)
 //	tick       State.Tick         appends the watermark to the source (package eventtime)
+//	           reruns.tick        appends the rows whose lookup tables have changed (package rows)
 //	save       task.save          writes a checkpoint of the state, and saves the position
 //
 // A repartitioned derivation has heads, whose output is a shuffle topic, and a tail, whose input is that topic.

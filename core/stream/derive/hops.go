@@ -18,6 +18,9 @@ const (
 
 // countHop makes the hops of a record that leaves the pipeline right.
 func (s *segment) countHop(l *pipeline.Leaving) error {
+	if l.Recalled {
+		return nil
+	}
 	source := &s.source[l.Source]
 	if l.Topic == "" || l.DeadLetter || !s.followed(l.Topic) {
 		headerHops.Copy(l.Record, source)

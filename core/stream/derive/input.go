@@ -92,6 +92,9 @@ func (topicInput) release()                                                {}
 // order per key. Otherwise the key decides, as it does for a record with a new key, after rekey, and with several inputs.
 func (s *segment) keepPartition(e *pipeline.Emitted, sources int32) int32 {
 	rekeyed := s.Plan.ByKey || len(s.task.Meta.Inputs) > 0 || s.Plan.Rekey && !s.keepsKey(e)
+	if s.onRows() { // the tombstone must reach the partition of its row, whatever has caused either
+		rekeyed = !s.pipeline.Partitioning().KeepsPlaces
+	}
 	if s.Output.Partitions == sources && !rekeyed || e.Record.Key == nil {
 		return s.task.Number % s.Output.Partitions
 	}

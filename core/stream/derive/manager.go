@@ -206,6 +206,7 @@ func (m *Manager) newTask(d *derivation, at SourceAt, versions *commit.Versions)
 	t.state = &checkpointer{
 		Partition: p, options: o.State, logger: t.logger, commit: t.commit, time: t.time, counts: t.counts, local: d.localOf(at.Number),
 	}
+	t.reruns = newReruns(p, t.commit)
 	t.groups = &groupCheck{Partition: p, options: o, logger: t.logger, commit: t.commit, time: t.time, save: t.saveAndTrim}
 	t.gate = order.NewGate(p, order.Options{
 		Position: t.commit.Next, Time: t.time, Groups: t.groups, Budget: o.Budget, ShuffleBytes: m.shuffleBytes,

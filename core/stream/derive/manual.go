@@ -174,8 +174,9 @@ func (m *Manager) awaitCaughtUp(ctx context.Context) error {
 		var total int64
 		var behind *task
 		for _, t := range slices.Concat(m.activeTasks()...) {
+			settled := t.reruns.isSettled(ctx) // first, because it ends with the append of a tick
 			r, ok := t.report()
-			if total += r.Next; !ok || r.Next < r.Inflow.End {
+			if total += r.Next; !ok || !settled || r.Next < r.Inflow.End {
 				behind = t
 			}
 		}

@@ -42,7 +42,7 @@ func (topicOutput) fits(s *segment, r *record.Record) error {
 
 // prepare pauses a tail without stages at a row that the output has ceased to accept since the head checked it.
 func (o topicOutput) prepare(ctx context.Context, s *segment, result *pipeline.Result) error {
-	if s.pipeline.Partitioning().BareTail {
+	if s.pipeline.Partitioning().BareTail && !s.onRows() {
 		return transform.PauseAtRefused(ctx, s.pipeline, result, func(l *pipeline.Leaving) error { return o.fits(s, l.Record) })
 	}
 	return s.task.input.check(ctx, s, result)
@@ -74,6 +74,9 @@ func (*shuffleOutput) fits(s *segment, r *record.Record) error {
 
 // prepare chooses the partitions. It pauses at a large record if there is no stage to fail on it.
 func (o *shuffleOutput) prepare(ctx context.Context, s *segment, result *pipeline.Result) error {
+	if s.onRows() { // the results are lists, which have their partitions
+		return nil
+	}
 	if s.pipeline.StageName(0) == "" {
 		if err := transform.PauseAtRefused(ctx, s.pipeline, result, func(l *pipeline.Leaving) error { return o.fits(s, l.Record) }); err != nil {
 			return err
@@ -91,8 +94,10 @@ func (o *shuffleOutput) add(s *segment, result *pipeline.Result, own []pipeline.
 	}
 	var before account.Partial
 	outcome := result.Outcome(source)
-	s.tally.Omit(outcome)
-	if outcome != pipeline.OutcomeStored || routed {
+	if !s.isTick() {
+		s.tally.Omit(outcome)
+	}
+	if (outcome != pipeline.OutcomeStored || routed) && !s.isTick() {
 		before = account.Partial{Outcome: outcome, Discarded: s.discards[source]}
 	}
 	return parts, o.forward(s, own[:parts], s.offsetOf(source), before)
@@ -107,15 +112,15 @@ func (o *shuffleOutput) forward(s *segment, parts []pipeline.Emitted, offset int
 		for i, e := range parts {
 			last[e.Partition] = i
 		}
-		if by.BareTail { // no partition can tell whether all parts are overtaken
+		if by.BareTail && !by.Rows { // no partition can tell whether all parts are overtaken
 			before = before.With(account.Partial{Outcome: pipeline.OutcomeStored})
 		}
 	}
 	envelope := shuffle.Envelope{Head: by.Head, Input: step.Input(t.Meta), Partition: t.Number, Offset: offset, Sources: s.Plan.Sources}
 	for i := range parts {
 		e := &parts[i]
-		envelope.Rekeyed = !s.keepsKey(e)
-		envelope.Counted, envelope.More, envelope.Before = e.Partition != parts[0].Partition, last != nil && i < last[e.Partition], before.Byte()
+		envelope.Rekeyed, envelope.Counted = !by.Rows && !s.keepsKey(e), e.Partition != parts[0].Partition || s.isTick()
+		envelope.More, envelope.Before = last != nil && i < last[e.Partition], before.Byte()
 		if envelope.Counted {
 			envelope.Before = account.Partial{Discarded: before.Discarded}.Byte()
 		}

@@ -66,6 +66,8 @@ func (t *task) awaitMore(ctx context.Context) error {
 	case <-t.Source.Advanced(next):
 	case <-t.time.Alarm():
 		return nil
+	case <-t.reruns.due():
+		return nil
 	case call := <-t.calls:
 		call(ctx)
 		return nil

@@ -32,6 +32,7 @@ func (t *task) resume(ctx context.Context) error {
 	}
 	t.counts.noteCounters(t.Pipeline, t.state.table)
 	t.counts.known.Store(true)
+	t.reruns.reset()
 	t.publish()
 	t.noteBegun()
 	if err := t.answers.open(ctx, t.commit.Fence()); err != nil {

@@ -1,6 +1,7 @@
 package derive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/stream/answers"
 	"github.com/wasmill/wasmill/core/stream/derive/internal/commit"
 	"github.com/wasmill/wasmill/core/stream/derive/internal/eventtime"
+	"github.com/wasmill/wasmill/core/stream/rows"
 	"github.com/wasmill/wasmill/core/stream/shuffle"
 	"github.com/wasmill/wasmill/core/stream/transform"
 	"github.com/wasmill/wasmill/wasm/pipeline"
@@ -33,6 +35,7 @@ type segment struct {
 	// Its results, apart from the records:
 	time    eventtime.Segment
 	state   *pipeline.State // nil if the derivation keeps none
+	rows    rows.Position
 	answers answers.Recorder
 	tally   account.Tally
 	loss    loss
@@ -110,6 +113,9 @@ func (s *segment) run(ctx context.Context, f partition.Fetched) (next int64, err
 	if s.state = changes.state; s.state != nil {
 		ctx = pipeline.WithState(ctx, s.state)
 	}
+	if s.onRows() {
+		ctx = s.withRows(ctx)
+	}
 	if next, err = s.transform(ctx, f); err == nil && s.pausedAtOnce() {
 		return 0, s.paused
 	}
@@ -136,6 +142,15 @@ func (s *segment) run(ctx context.Context, f partition.Fetched) (next int64, err
 		return 0, err
 	}
 	return next, s.write(ctx, outputs, next)
+}
+
+// withRows returns the context for the runs of a derivation on rows.
+func (s *segment) withRows(ctx context.Context) context.Context {
+	if source := s.task.SourceTopic(); s.pipeline.Partitioning().Shuffles() {
+		s.rows.Partitions = s.Output.Partitions
+		s.rows.Generation = func(offset int64) int32 { return cmp.Or(source, &metadata.Topic{}).Generation(s.task.Number, offset) }
+	}
+	return rows.WithPosition(ctx, &s.rows)
 }
 
 // neededPlan returns the plan under which the results may be written. It has the topics that they go to.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/stream/account"
+	"github.com/wasmill/wasmill/core/stream/rows"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
@@ -28,7 +29,7 @@ var pausePrefix = regexp.MustCompile(
 // PauseOf returns false unless a derivation has paused itself at a record.
 func PauseOf(d *metadata.Derivation) (Pause, bool) {
 	match := pausePrefix.FindStringSubmatch(d.Halted)
-	if match == nil {
+	if match == nil || match[3] == rows.FaultModule+")" { // its state has changed, so it cannot be skipped
 		return Pause{}, false
 	}
 	partition, err := strconv.ParseInt(match[1], 10, 32)
@@ -57,9 +58,10 @@ func (s *segment) waive(source int) (deadLetterTopic string, waived bool) {
 }
 
 // waiveRefused discards the skipped records that the repartitioning has refused after the stages.
+// A run on rows has stopped at its pause, so it cannot be continued.
 func (s *segment) waiveRefused(result *pipeline.Result) {
 	for i := range result.Faults {
-		if f := &result.Faults[i]; f.Paused && !f.Timer {
+		if f := &result.Faults[i]; f.Paused && !f.Timer && !s.onRows() {
 			if topic, waived := s.waive(f.Source); waived && topic == "" {
 				result.Waive(f)
 			}

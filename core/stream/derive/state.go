@@ -69,7 +69,7 @@ func (c *checkpointer) keepsState() bool {
 		return inheritsState(&c.Partition)
 	}
 	orders := c.Meta.IsTail() && c.Pipeline.Partitioning().Orders
-	return c.options != nil && (c.Stateful() || orders || c.options.Changelogs.Exists(c.Meta.StateID()))
+	return c.options != nil && (c.Stateful() || c.Meta.OnRows() || orders || c.options.Changelogs.Exists(c.Meta.StateID()))
 }
 
 func (c *checkpointer) createChangelog(ctx context.Context) error {
@@ -171,7 +171,7 @@ func (c *checkpointer) resume(ctx context.Context, saved partition.Position, ver
 	switch {
 	case err != nil || position >= 0:
 		return position, err
-	case c.Stateful() && saved.Plan != "" && version == c.Meta.Version:
+	case saved.Plan != "" && (c.Meta.OnRows() || c.Stateful() && version == c.Meta.Version):
 		c.table = nil
 		return 0, errStateLost
 	}

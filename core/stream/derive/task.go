@@ -32,6 +32,7 @@ type task struct {
 	time    *eventtime.State
 	state   *checkpointer
 	answers *answerLog
+	reruns  *reruns // nil unless rows read lookup tables
 	groups  *groupCheck
 	counts  *outcomeCounts
 	linger  linger
@@ -61,7 +62,7 @@ func (t *task) process(ctx context.Context) error {
 		}
 		moved, err := t.advance(ctx)
 		if err == nil {
-			err = t.time.Tick(ctx)
+			err = cmp.Or(t.time.Tick(ctx), t.reruns.tick(ctx, t.state.table))
 		}
 		if err != nil {
 			t.saveFinished(ctx)
@@ -122,6 +123,7 @@ func (t *task) run(ctx context.Context) {
 	defer t.commit.Release()
 	defer t.input.release()
 	defer t.gate.Release()
+	defer t.reruns.release()
 	retry := backoff.New(firstPause, longestPause)
 	for ctx.Err() == nil {
 		err := t.attempt(ctx)
@@ -214,6 +216,9 @@ func (t *task) progress() Progress {
 	p := Progress{
 		Partition: t.Number, NextOffset: next, Lag: t.Source.Bounds().HighWatermark - next, Led: t.Source.Leads(),
 		Err: cmp.Or(t.Meta.Halted, t.gate.Reason()),
+	}
+	if p.Led && t.reruns.pending() { // the number of rows is unknown until they are found
+		p.Lag++
 	}
 	p.First, p.Last = t.commit.Versions().Range()
 	if text := t.failed.Load(); text != nil {

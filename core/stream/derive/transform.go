@@ -46,20 +46,29 @@ func (s *segment) isFull() bool {
 }
 
 // isStateful reports whether the segment's stages keep state. A tail may also have state for the order of its rows.
-func (s *segment) isStateful() bool { return s.state != nil && len(s.pipeline.StateNames()) > 0 }
+func (s *segment) isStateful() bool {
+	return s.state != nil && (len(s.pipeline.StateNames()) > 0 || s.onRows())
+}
+
+func (s *segment) onRows() bool { return s.pipeline.Partitioning().Rows }
+
+// isTick reports whether the batch at hand is a tick.
+func (s *segment) isTick() bool { return s.state != nil && s.state.Tick != nil }
 
 // applyTick is applyBatch for a tick. The ticks of other derivations have no effect.
 func (s *segment) applyTick(ctx context.Context, x *transform.Transformer, batch record.Batch) (next int64, err error) {
-	if s.isStateful() {
-		if s.state.Tick, err = s.task.time.ParseTick(batch); err != nil {
-			return 0, err
-		}
-		if s.state.Tick != nil {
-			defer func() { s.state.Tick = nil }()
-			return s.applyBatch(ctx, x, batch)
-		}
+	switch {
+	case !s.isStateful():
+	case s.onRows():
+		s.state.Tick, s.rows.Reruns, err = s.task.reruns.parseTick(batch)
+	default:
+		s.state.Tick, err = s.task.time.ParseTick(batch)
 	}
-	return min(batch.NextOffset(), s.End), nil
+	if !s.isTick() {
+		return min(batch.NextOffset(), s.End), err
+	}
+	defer func() { s.state.Tick, s.rows.Reruns = nil, nil }()
+	return s.applyBatch(ctx, x, batch)
 }
 
 // applyBatch runs one batch and sorts its results by destination. It returns the source offset after the last record whose
@@ -168,7 +177,7 @@ func (s *segment) take(result *pipeline.Result, behind int64) (next int64, err e
 	if s.task.Meta.Step != nil {
 		s.discards = account.Discards(result)
 	}
-	if s.state == nil || s.state.Tick == nil {
+	if !s.isTick() {
 		s.tally.AddResult(result, first, end)
 		err = s.task.input.finish(s, result, first, end)
 	} else if first < end {

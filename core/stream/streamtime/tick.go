@@ -25,6 +25,8 @@ type Tick struct {
 	// Offset is where the source partition ended when the tick was made. If the tick has a later offset, records may have
 	// arrived meanwhile, and the source was not idle.
 	Offset int64
+	// Rows names the rows that a derivation on rows runs again; see rows.Position.
+	Rows []byte
 }
 
 const (
@@ -37,14 +39,14 @@ const (
 
 // Batch encodes the tick. timestamp is in ms since 1970.
 func (t Tick) Batch(timestamp int64) (record.Batch, error) {
-	value := make([]byte, 0, tickBytes)
+	value := make([]byte, 0, tickBytes+len(t.Rows))
 	for _, field := range []int64{int64(t.Derivation), t.Offset, t.Watermark, t.Elapsed} {
 		value = binary.BigEndian.AppendUint64(value, uint64(field))
 	}
 	value = append(value, flag(t.Idle, flagIdle)|flag(t.Stalled, flagStalled))
 	var w record.Builder
 	w.Reset(record.BuilderOptions{Attributes: record.AttrControl})
-	w.Append(record.Record{Timestamp: timestamp, Key: []byte(tickKey), Value: value})
+	w.Append(record.Record{Timestamp: timestamp, Key: []byte(tickKey), Value: append(value, t.Rows...)})
 	return w.Finish(nil)
 }
 
@@ -56,13 +58,14 @@ func flag(set bool, bit byte) byte {
 }
 
 // ParseTick reads a tick from the log. It clears Idle and Elapsed unless the tick has the offset that it was made for.
+// Rows aliases b.
 func ParseTick(b record.Batch) (Tick, error) {
 	var d record.Decoder
 	records, err := d.Decode(b, nil)
 	if err != nil {
 		return Tick{}, err
 	}
-	if len(records) != 1 || string(records[0].Key) != tickKey || len(records[0].Value) != tickBytes {
+	if len(records) != 1 || string(records[0].Key) != tickKey || len(records[0].Value) < tickBytes {
 		return Tick{}, fmt.Errorf("%w: the control batch at offset %d is not a tick", ErrFormat, b.BaseOffset())
 	}
 	value := records[0].Value
@@ -70,6 +73,9 @@ func ParseTick(b record.Batch) (Tick, error) {
 	flags := value[tickBytes-1]
 	t := Tick{Derivation: uint64(field(0)), Offset: field(1)}
 	t.Watermark, t.Stalled = field(2), flags&flagStalled != 0
+	if len(value) > tickBytes {
+		t.Rows = value[tickBytes:]
+	}
 	if t.Offset == b.BaseOffset() {
 		t.Idle, t.Elapsed = flags&flagIdle != 0, field(3)
 	}

@@ -48,6 +48,8 @@ type Spec struct {
 	Inputs []metadata.Input
 	// PassesTime is that of a metadata.Derivation. It gives the stages their pipeline.Timing.
 	PassesTime bool
+	// Rows says that the derivation reads rows.
+	Rows bool
 	// DerivationID is that of a stored derivation, for its dead letters.
 	DerivationID uint64
 }
@@ -191,6 +193,9 @@ func (l *Loader) compile(ctx context.Context, spec Spec, logger *slog.Logger) (_
 		p.Release()
 		return nil, err
 	}
+	if spec.Rows {
+		p.rows = l.rowStep(spec, own, p.partitioning)
+	}
 	if spec.Shuffle != nil && !p.partitioning.BareTail { // a tail without stages cannot refuse what the output does not accept
 		p.output = p.partitioning.Output
 	}
@@ -310,6 +315,10 @@ func (l *Loader) configureStages(ctx context.Context, spec Spec, all steps, stag
 			if err := configureJoin(spec, all[i], &stages[i]); err != nil {
 				return err
 			}
+		case all[i].Is(builtin.Aggregates) && spec.Rows:
+			if err := configureRowTotals(spec, i, &stages[i]); err != nil {
+				return err
+			}
 		case all[i].Is(builtin.Aggregates):
 			configureAggregate(all[i], &stages[i], all[i+1:], spec.PassesTime)
 		}
@@ -319,7 +328,7 @@ func (l *Loader) configureStages(ctx context.Context, spec Spec, all steps, stag
 		}
 		stages[i].Rekeys, stages[i].CheckRekey = all[i].followsTombstones(), l.checkTombstones(spec, all, i)
 		stages[i].ComparesKeys, stages[i].InSourceTime = shuffle.GetsSourceKeys(described, i), all[:i].keepJoinTimes(spec)
-		if spec.PassesTime {
+		if spec.PassesTime && !spec.Rows {
 			stages[i].Timing = all[i].timing()
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/stream/account"
 	"github.com/wasmill/wasmill/core/stream/rollout"
+	"github.com/wasmill/wasmill/core/stream/rows"
 	"github.com/wasmill/wasmill/core/stream/streamtime"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
@@ -33,6 +34,7 @@ type Pipeline struct {
 
 	tables       *bindings     // of the stages of run
 	partitioning *Partitioning // nil outside a derivation
+	rows         *rows.Step    // nil unless a derivation reads rows
 
 	encodesInput bool // see Spec.encodesInput
 	sharesParse  bool // see compiled
@@ -204,9 +206,12 @@ func (p *Pipeline) Run(ctx context.Context, in pipeline.Input, out *pipeline.Res
 	ctx = metered(ctx)
 	defer p.guard(ctx, &in).close()
 	var err error
-	if p.rollout != nil {
+	switch {
+	case p.rollout != nil:
 		err = p.rollout.Run(ctx, in, out)
-	} else {
+	case p.rows != nil:
+		err = p.rows.Run(ctx, in, out)
+	default:
 		err = p.run.Run(ctx, in, out)
 	}
 	if err == nil && serves {

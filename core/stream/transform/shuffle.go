@@ -31,6 +31,8 @@ type Partitioning struct {
 	Output string
 	// Head is metadata.Shuffle.Head, or 0 unless the pipeline is a step of a repartitioned derivation.
 	Head uint64
+	// Rows is Spec.Rows. Only the fields about the shuffle and KeepsPlaces are set with it.
+	Rows bool
 	// Rekeys and Aggregates say that a stage has the role builtin.SetsKeys or builtin.Aggregates.
 	Rekeys, Aggregates bool
 	// JoinSpan is the interval and grace period of the built-in plugin join, in ms.
@@ -79,7 +81,10 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec, all steps) (_ *P
 	if i := slices.IndexFunc(stages, func(s shuffle.Stage) bool { return s.Stateful }); i >= 0 {
 		p.OnlyClosedWindows = all[i].timing().OnlyTimers
 	}
-	if p.CountsKeys = shuffle.CountsKeys(stages); spec.Shuffle == nil {
+	if p.CountsKeys = shuffle.CountsKeys(stages); spec.Rows { // package rows has its own rules for keys, and none for time
+		p = &Partitioning{Output: spec.Output, Rows: true, KeepsPlaces: spec.Shuffle == nil && all.keepKeys() && !p.Aggregates}
+	}
+	if spec.Shuffle == nil {
 		return p, nil
 	}
 	by := spec.Shuffle.By
@@ -89,7 +94,7 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec, all steps) (_ *P
 		by, p.joinsKeys = cmp.Or(spec.input().Key, metadata.GroupByKey), spec.input().Key == ""
 	}
 	p.Orders, p.Merged, p.BareTail = spec.Shuffle.Orders(spec.Stages), spec.Shuffle.Merged, spec.Shuffle.Stage == len(spec.Stages)
-	p.Orders = p.Orders || p.Rekeys && shuffle.Has(stages, builtin.Deduplicates) && shuffle.PassesRows(stages)
+	p.Orders = p.Orders && !p.Rows || p.Rekeys && shuffle.Has(stages, builtin.Deduplicates) && shuffle.PassesRows(stages)
 	p.Inherited, p.gathers, p.partitioner = spec.Shuffle.Inherited, spec.Shuffle.Gathers, spec.Shuffle.Partitioner
 	p.ForeignKeys = p.partitioner != 0 && by == metadata.GroupByKey && (p.CountsKeys || p.OwnState)
 	if p.Head = spec.Shuffle.Head; spec.Tail {

@@ -23,11 +23,15 @@ import (
 func (l *Loader) UseTables(tables *lookup.Manager) { l.tables = tables }
 
 // bindings are the tables of a pipeline's stages. Pipeline holds them by pointer, because it must stay comparable.
-type bindings struct{ stages []*lookup.Binding }
+type bindings struct {
+	stages  []*lookup.Binding
+	indexes []int // of those stages
+	open    []func(context.Context) (pipeline.TableReader, error)
+}
 
 // bindTables gives the stages of spec their tables. It returns nil if they have none.
 func (l *Loader) bindTables(image *metadata.Image, spec Spec, steps steps, stages []pipeline.StageSpec) (*bindings, error) {
-	var all []*lookup.Binding
+	var all bindings
 	from, to := spec.part()
 	for i, s := range spec.Stages {
 		stages[i].Tables = s.Tables // they also restrict who may read the logs of later stages
@@ -45,13 +49,14 @@ func (l *Loader) bindTables(image *metadata.Image, spec Spec, steps steps, stage
 		if err != nil {
 			return nil, errcode.From(err).Reword("%s: stage %d: %w", spec.Name, i, err)
 		}
-		stages[i].OpenTables, all = withPlainRows(binding.Open, l.schemas.PlainCodecs(rows)), append(all, binding)
+		stages[i].OpenTables = withPlainRows(binding.Open, l.schemas.PlainCodecs(rows))
+		all.stages, all.indexes, all.open = append(all.stages, binding), append(all.indexes, i), append(all.open, stages[i].OpenTables)
 		stages[i].LooksUpEach, stages[i].ExpectsRows = steps[i].Is(builtin.LooksUp), steps[i].ExpectsRows
 	}
-	if all == nil {
+	if all.stages == nil {
 		return nil, nil
 	}
-	return &bindings{all}, nil
+	return &all, nil
 }
 
 func (s Spec) tableUser() lookup.User {

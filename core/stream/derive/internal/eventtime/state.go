@@ -120,7 +120,7 @@ func (s *State) Retimes() bool { return s.Pipeline.TimeTraits().SetsTimestamps |
 
 // Stages returns the state of the stateful stages.
 func (s *State) Stages() (stages []*state.Stage) {
-	if table := s.table(); table != nil {
+	if table := s.table(); table != nil && s.Stateful() {
 		for _, name := range s.Pipeline.StateNames() {
 			stages = append(stages, table.Stage(name))
 		}

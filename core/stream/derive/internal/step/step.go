@@ -68,8 +68,8 @@ func (p *Partition) Image() *metadata.Image { return p.Loader.Image() }
 // SourceTopic returns the current metadata of the source, or nil if it was deleted.
 func (p *Partition) SourceTopic() *metadata.Topic { return p.Image().Topic(p.Meta.Topic) }
 
-// Stateful reports whether a stage keeps state.
-func (p *Partition) Stateful() bool { return len(p.Pipeline.StateNames()) > 0 }
+// Stateful reports whether a stage keeps state with a stream time. The state of a derivation on rows has none.
+func (p *Partition) Stateful() bool { return len(p.Pipeline.StateNames()) > 0 && !p.Meta.OnRows() }
 
 // PipelineSpec describes the current or a replaced version of a step.
 func PipelineSpec(step *metadata.Derivation, version uint64) transform.Spec {
@@ -77,6 +77,7 @@ func PipelineSpec(step *metadata.Derivation, version uint64) transform.Spec {
 	spec := transform.Spec{
 		Name: d.Name, Version: version, Place: abi.PlaceDerivation, Topic: InputTopic(step, Input(step)), Output: d.Output,
 		Stages: d.Stages, Shuffle: d.Shuffle, Tail: step.IsTail(), Inputs: d.Inputs, PassesTime: d.PassesTime, DerivationID: d.ID,
+		Rows: d.OnRows(),
 	}
 	if r := d.RetiredVersion(version); r != nil {
 		spec.Stages, spec.Shuffle = r.Stages, r.Shuffle

@@ -1,0 +1,115 @@
+package transform
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/schema/serde"
+	"github.com/wasmill/wasmill/core/stream/builtin"
+	"github.com/wasmill/wasmill/core/stream/lookup"
+	"github.com/wasmill/wasmill/core/stream/rows"
+	"github.com/wasmill/wasmill/core/stream/shuffle"
+	"github.com/wasmill/wasmill/wasm/abi"
+	"github.com/wasmill/wasmill/wasm/pipeline"
+)
+
+// Rows returns nil unless the pipeline is a loaded one of a derivation on rows.
+func (p *Pipeline) Rows() *rows.Step { return p.rows }
+
+// WatchTables returns a watcher of the pipeline's tables, of which there must be some. The caller closes it.
+func (p *Pipeline) WatchTables() *lookup.Watcher { return lookup.Watch(p.tables.stages) }
+
+// configureRowTotals completes the aggregate at an index of a derivation on rows.
+func configureRowTotals(spec Spec, index int, s *pipeline.StageSpec) error {
+	if s.OnError == abi.OnErrorSkip {
+		return errcode.New(errcode.InvalidPipeline, "%s: stage %d: a total of rows cannot pass on a row that it fails on; "+
+			"choose another on_error than skip", spec.Name, index).With("stage", index)
+	}
+	// Encoding the settings again would escape characters that the plugin compares as text.
+	members := bytes.TrimPrefix(s.Config, []byte("{"))
+	if len(members) <= len("}") {
+		s.Config = []byte(`{"rows":true}`)
+	} else {
+		s.Config = append([]byte(`{"rows":true,`), members...)
+	}
+	return nil
+}
+
+// keepKeys reports whether each result of the stages has the key of their input.
+func (all steps) keepKeys() bool {
+	return !slices.ContainsFunc(all, func(s step) bool { return s.ChangesKeys && !s.KeepsKeys })
+}
+
+// rowStep describes the compiled stages of a derivation on rows.
+func (l *Loader) rowStep(spec Spec, c compiled, by *Partitioning) *rows.Step {
+	from, to := spec.part()
+	s := &rows.Step{
+		Stages: c.run, Aggregate: -1, Tail: spec.Tail, Output: spec.Output,
+		Input: max(slices.IndexFunc(spec.Inputs, func(in metadata.Input) bool { return in.Topic == spec.Topic }), 0),
+		OpenKeys: func(ctx context.Context) rows.Keys {
+			return &rowKeys{Session: l.schemas.Begin(ctx), subject: func() string { return keySubject(l.Image(), spec.Topic) }}
+		},
+	}
+	before := c.steps
+	if at := slices.IndexFunc(c.steps, func(s step) bool { return s.Is(builtin.Aggregates) }); at >= 0 {
+		before, s.KeepsGroups, s.Output = c.steps[:at], c.steps[at+1:].keepKeys(), ""
+		if from <= at && at < to {
+			s.Aggregate = at - from
+		}
+	}
+	s.KeepsKeys = before.keepKeys() && len(spec.Inputs) == 0
+	if by.Shuffles() {
+		s.MaxListBytes = metadata.ShuffleMessageBytes - shuffle.MaxOverhead
+		s.Assign = func(ctx context.Context, results []pipeline.Emitted, partitions int32) error {
+			return by.Assign(ctx, results, nil, 0, partitions)
+		}
+	}
+	if c.tables != nil {
+		s.OpenTables = c.tables.openForRows
+	}
+	return s
+}
+
+// rowKeys implements rows.Keys.
+type rowKeys struct {
+	*serde.Session
+	subject func() string
+	text    []byte
+}
+
+func (k *rowKeys) JSON(key []byte) (_ []byte, err error) {
+	k.text, err = k.KeyJSON(k.text, key, k.subject)
+	return k.text, err
+}
+
+// openForRows implements rows.Step.OpenTables.
+func (b *bindings) openForRows(ctx context.Context, stage int) (rows.Tables, error) {
+	at := slices.Index(b.indexes, stage)
+	if at < 0 {
+		return nil, rows.ErrNoTables
+	}
+	reader, err := b.open[at](ctx)
+	if err != nil {
+		return nil, err
+	}
+	locator, err := b.stages[at].OpenLocator(ctx)
+	if err != nil {
+		reader.Close()
+		return nil, err
+	}
+	return rowTables{reader, locator}, nil
+}
+
+// rowTables implements rows.Tables.
+type rowTables struct {
+	pipeline.TableReader
+	lookup.Locator
+}
+
+func (t rowTables) Close() {
+	t.TableReader.Close()
+	t.Locator.Close()
+}
