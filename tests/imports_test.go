@@ -18,7 +18,7 @@ var sharedInCore = []string{
 	"core/connect/sink", "core/connect/webhook", "core/consume/classicgroup", "core/consume/shareconfig", "core/consume/statebudget",
 	"core/errcode/remedy", "core/guard/auth", "core/guard/outbound", "core/guard/quota", "core/guard/secretkey", "core/guard/awsauth",
 	"core/schema", "core/server/console", "core/stream/account", "core/stream/answers", "core/stream/barrier", "core/stream/builtin",
-	"core/stream/copies", "core/stream/flows", "core/stream/linkquery", "core/stream/lookup", "core/stream/resume",
+	"core/stream/copies", "core/stream/flows", "core/stream/linkquery", "core/stream/lookup", "core/stream/resume", "core/stream/rows",
 	"core/stream/shuffle", "core/stream/statestore", "core/stream/streamtime", "core/task",
 }
 
@@ -60,6 +60,7 @@ var layers = map[string][]string{
 	"core/record/hopcount":      {"core/record"},
 	"core/stream/linkquery":     {"core/metadata/flow"},
 	"core/stream/resume":        {"core/metadata", "core/record", "wasm/abi"},
+	"core/stream/rows":          {"core/record", "core/schema", "wasm/abi", "wasm/pipeline", "wasm/state"},
 	"core/stream/shuffle":       {"core/schema", "core/metadata", "core/record"},
 	"core/stream/lookup":        with(leaves, "core/api", "core/metadata", "wasm/pipeline", "wasm/interpreter"),
 	"core/guard/awsauth":        {},

@@ -33,6 +33,15 @@ func (r *run) exhausted(i int, reason string) error {
 	return &ExhaustedError{Stage: s.index, Module: s.label, Offset: offset, Reason: reason}
 }
 
+// halves runs the two halves of records [a, b), to find those that a module fails on.
+func (r *run) halves(a, b int) error {
+	middle := a + (b-a)/2
+	if err := r.process(a, middle, true); err != nil {
+		return err
+	}
+	return r.process(middle, b, true)
+}
+
 // each runs records [a, b) one by one. Where a module ran out of fuel, halves would use all of it up again and again on
 // the way to the record that it loops on.
 func (r *run) each(a, b int, searching bool) error {

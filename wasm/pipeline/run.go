@@ -258,14 +258,6 @@ func (r *run) selectRecords(a, b int) {
 	}
 }
 
-func (r *run) halves(a, b int) error {
-	middle := a + (b-a)/2
-	if err := r.process(a, middle, true); err != nil {
-		return err
-	}
-	return r.process(middle, b, true)
-}
-
 // apply turns checked actions for records [a, b) into what the stage leaves.
 func (r *run) apply(a, b int, actions []abi.Action) {
 	next := a // the first record that no action has decided about so far

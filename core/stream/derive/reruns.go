@@ -115,7 +115,7 @@ func (r *reruns) tick(ctx context.Context, table *state.Table) error {
 func (r *reruns) append(ctx context.Context, ticks [][]byte) error {
 	var data []byte
 	for _, ids := range ticks {
-		batch, err := streamtime.Tick{Derivation: r.Meta.ID, Rows: ids}.Batch(time.Now().UnixMilli())
+		batch, err := streamtime.Tick{Derivation: r.Meta.ID, Rows: string(ids)}.Batch(time.Now().UnixMilli())
 		if err != nil {
 			return err
 		}
@@ -134,8 +134,8 @@ func (r *reruns) parseTick(batch record.Batch) (_ *state.Tick, ids []byte, _ err
 		return nil, nil, nil
 	}
 	tick, err := streamtime.ParseTick(batch)
-	if err != nil || tick.Derivation != r.Meta.ID || tick.Rows == nil {
+	if err != nil || tick.Derivation != r.Meta.ID || tick.Rows == "" {
 		return nil, nil, err
 	}
-	return &tick.Tick, tick.Rows, nil
+	return &tick.Tick, []byte(tick.Rows), nil
 }

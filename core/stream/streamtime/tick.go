@@ -26,7 +26,7 @@ type Tick struct {
 	// arrived meanwhile, and the source was not idle.
 	Offset int64
 	// Rows names the rows that a derivation on rows runs again; see rows.Position.
-	Rows []byte
+	Rows string
 }
 
 const (
@@ -58,7 +58,6 @@ func flag(set bool, bit byte) byte {
 }
 
 // ParseTick reads a tick from the log. It clears Idle and Elapsed unless the tick has the offset that it was made for.
-// Rows aliases b.
 func ParseTick(b record.Batch) (Tick, error) {
 	var d record.Decoder
 	records, err := d.Decode(b, nil)
@@ -71,11 +70,8 @@ func ParseTick(b record.Batch) (Tick, error) {
 	value := records[0].Value
 	field := func(n int) int64 { return int64(binary.BigEndian.Uint64(value[8*n:])) }
 	flags := value[tickBytes-1]
-	t := Tick{Derivation: uint64(field(0)), Offset: field(1)}
+	t := Tick{Derivation: uint64(field(0)), Offset: field(1), Rows: string(value[tickBytes:])}
 	t.Watermark, t.Stalled = field(2), flags&flagStalled != 0
-	if len(value) > tickBytes {
-		t.Rows = value[tickBytes:]
-	}
 	if t.Offset == b.BaseOffset() {
 		t.Idle, t.Elapsed = flags&flagIdle != 0, field(3)
 	}

@@ -206,7 +206,7 @@ func (s *State) Append(ctx context.Context, tick streamtime.Tick, now time.Time)
 // ParseTick reads a control batch of the source. It returns nil for the tick of another derivation.
 func (s *State) ParseTick(batch record.Batch) (*state.Tick, error) {
 	tick, err := streamtime.ParseTick(batch)
-	if err != nil || tick.Derivation != tickID(s.Meta) || tick.Rows != nil {
+	if err != nil || tick.Derivation != tickID(s.Meta) || tick.Rows != "" {
 		return nil, err
 	}
 	return &tick.Tick, nil
