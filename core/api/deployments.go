@@ -26,6 +26,8 @@ type DeploymentSwitch struct {
 	Changes []DeploymentChange `json:"changes" schema:"nullable"` // They are checked in order, and take effect together.
 	// The names of steps that are switched even if records then pass parts of both flows.
 	AllowMixed []string `json:"allow_mixed,omitempty"`
+	// Also rebuild a derivation whose source no longer has all records that its results stem from.
+	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
 	// How long a step may make no progress before the switch is refused. Default: 20000.
 	DrainTimeoutMS int64 `json:"drain_timeout_ms,omitempty"`
 	// How long producers may wait for steps and transactions in one attempt. Default: 4000.
@@ -51,6 +53,14 @@ type DeploymentChange struct {
 // DeploymentResult is the response to a DeploymentSwitch.
 type DeploymentResult struct {
 	Warnings []DeploymentWarning `json:"warnings" schema:"nullable"`
+	// The changes of derivations that take effect when their rebuilds have finished.
+	Rebuilds []DeploymentRebuild `json:"rebuilds,omitempty"`
+}
+
+// DeploymentRebuild is a rebuild that the change with an index has started or joined.
+type DeploymentRebuild struct {
+	Change int    `json:"change"` // The index of the change.
+	ID     uint64 `json:"id"`     // As in Rebuild.
 }
 
 // DeploymentWarning is a warning about the change with an index.

@@ -22,7 +22,7 @@ func shapes() []any {
 		&TopicSpec{}, &TopicChange{}, &DerivationChange{}, &Topic{}, &TopicList{},
 		&Module{}, &ModuleList{}, &ModuleVersions{}, &DryRun{}, &DryRunResult{}, &PluginList{},
 		&Stage{}, &PipelineSpec{}, &Pipeline{}, &ViewSpec{}, &View{}, &ViewList{},
-		&DerivationSpec{}, &Derivation{}, &DerivationList{},
+		&DerivationSpec{}, &Derivation{}, &DerivationList{}, &RebuildSpec{},
 		&Cluster{}, &BrokerList{}, &MoveList{}, &BrokerSpec{}, &Joined{}, &BrokerChange{}, &ProducerID{}, &Status{},
 		&Records{}, &ProduceResult{}, &DeletedRecords{}, &FetchRequest{}, &FetchHead{}, &Error{},
 		&TransactionInit{}, &TransactionRef{}, &TransactionCommit{}, &TransactionList{},

@@ -347,7 +347,8 @@ type Derivation struct {
 	// It reads events, although its definition does not say so.
 	ReadsByDefault bool `json:"reads_by_default,omitempty"`
 	// It reads a table as events by default, so changed and deleted rows leave wrong results. A rebuild corrects that.
-	MisreadsRows bool `json:"misreads_rows,omitempty"`
+	MisreadsRows bool     `json:"misreads_rows,omitempty"`
+	Rebuild      *Rebuild `json:"rebuild,omitempty"` // Present while it is being rebuilt.
 	// Present if records pass through an internal topic that brings their groups together.
 	Repartition *Repartition `json:"repartition,omitempty"`
 	// A group can be in several source partitions, each with its own state. A replay repartitions the derivation.

@@ -8,6 +8,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/guard/auth"
+	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // CreateTopic makes a topic; it takes records when the call returns.
@@ -314,8 +315,11 @@ func (b *Broker) PutDerivation(
 	if spec.Stages, err = b.stageTables.complete(ctx, spec.Stages); err != nil {
 		return nil, false, err
 	}
-	ctx, report := b.checker.Open(ctx)
-	if d, created, err = b.derivations.PutDerivation(ctx, name, spec, expected); d != nil {
+	reviewed, report := b.checker.Open(ctx)
+	if d, created, err = b.derivations.PutDerivation(reviewed, name, spec, expected); metadata.NeedsRebuild(err) {
+		d, err = Rebuilds{b}.replace(ctx, name, spec, expected)
+	}
+	if d != nil {
 		d.Warnings = report.Before(access.Warner(b.redact).Derivation(ctx, d).Warnings)
 	}
 	return b.redact.Derivation(ctx, d), created, b.redact.Refusal(ctx, err)
@@ -330,7 +334,7 @@ func (b *Broker) AlterDerivation(
 	if err := b.rules.AlterDerivation(ctx, name, change); err != nil {
 		return nil, err
 	}
-	d, err := b.derivations.AlterDerivation(ctx, name, change, expected)
+	d, err := Rebuilds{b}.alter(ctx, name, change, expected)
 	return b.redact.Derivation(ctx, access.Warner(b.redact).Derivation(ctx, d)), b.redact.Refusal(ctx, err)
 }
 

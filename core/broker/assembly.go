@@ -23,6 +23,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/intake"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
+	"github.com/wasmill/wasmill/core/broker/internal/rebuild"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/search"
@@ -62,6 +63,7 @@ type assembly struct {
 	journal    *log.Journal
 	stable     *stable.Store
 	stateStore *statestore.Store
+	rebuilds   *rebuild.Driver
 	tableStore *statestore.Store
 	files      *admin.ModuleFiles
 	loader     *transform.Loader
@@ -241,6 +243,7 @@ func (a *assembly) start(ctx context.Context) {
 	a.tasks.Go(a.settler.Run)
 	a.tasks.Go(func() { a.intake.Run(a.ctx) })
 	a.tasks.Go(a.deployments.Run)
+	a.tasks.Go(func() { a.rebuilds.Run(a.ctx) })
 	a.tasks.Go(func() { a.changelogs.Run(a.ctx) })
 	a.tasks.Go(func() { a.lookups.Run(a.ctx) })
 	a.tasks.Go(func() { a.repairer.Run(a.ctx) })

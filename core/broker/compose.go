@@ -105,6 +105,7 @@ func (a *assembly) compose() {
 	a.composeIntake()
 	a.composeConnectors()
 	a.composeDeployments()
+	a.composeRebuilds(shares)
 	a.composeCustody()
 	a.changes.Refuse = func(ctx context.Context, c metadata.Command) error {
 		if err := (sinks.Cycles{Sinks: a.sinks}).Refuse(ctx, c); err != nil {
@@ -139,7 +140,7 @@ func (a *assembly) composeReconciler(to produce.Destinations, shares *catalog.Gu
 		Retries: reconcile.NewRetries(o.MaintainEvery), Opened: a.elector.Notify, Logger: a.logger, Lifetime: a.ctx,
 	})
 	a.manager = derive.NewManager(derive.Options{
-		Topics: to, Loader: a.loader, Budget: shares.Part().Unpack, AtStart: metadata.StepsOf(a.meta.Image().Derivations()),
+		Topics: to, Loader: a.loader, Budget: shares.Part().Unpack, AtStart: metadata.StepsOf(a.meta.Image().Running()),
 		State: &derive.StateOptions{
 			Changelogs: &a.changelogs, Store: a.stateStore, MaxBytes: cmp.Or(o.MaxStateBytes, defaultMaxStateBytes),
 		},

@@ -98,12 +98,15 @@ func (d Deployments) Switch(ctx context.Context, id uint64, s api.DeploymentSwit
 			return nil, errcode.From(err).With("change", n)
 		}
 	}
-	draft := &drafter{b: b, Draft: deploy.Draft{Image: b.meta.Image()}, findings: map[int][]string{}}
+	draft := &drafter{b: b, request: s, Draft: deploy.Draft{Image: b.meta.Image()}, findings: map[int][]string{}}
 	for n, change := range s.Changes {
 		draft.Change = n
 		if err := draft.add(ctx, change); err != nil {
 			return nil, b.redact.Refusal(ctx, errcode.From(err).With("change", n))
 		}
+	}
+	if err := draft.checkRebuilds(ctx); err != nil {
+		return nil, b.redact.Refusal(ctx, err)
 	}
 	if err := b.checker.RefuseMistakes(ctx, draft.Image, draft.Staged()); err != nil {
 		return nil, err
@@ -117,6 +120,9 @@ func (d Deployments) Switch(ctx context.Context, id uint64, s api.DeploymentSwit
 	}
 	result := &api.DeploymentResult{Warnings: []api.DeploymentWarning{}}
 	for n, change := range s.Changes {
+		if live := b.meta.Image().Derivation(change.Name); change.Derivation != nil && live != nil && live.Rebuild != nil {
+			result.Rebuilds = append(result.Rebuilds, api.DeploymentRebuild{Change: n, ID: live.Rebuild.Copy.ID})
+		}
 		for _, text := range append(draft.findings[n], draft.warnings(ctx, change)...) {
 			result.Warnings = append(result.Warnings, api.DeploymentWarning{Change: n, Text: text})
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/access"
+	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/deploy"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/guard/auth"
@@ -17,6 +18,7 @@ import (
 type drafter struct {
 	deploy.Draft
 	b        *Broker
+	request  api.DeploymentSwitch
 	findings map[int][]string // of the checks of stages, by change
 }
 
@@ -154,9 +156,30 @@ func (d *drafter) derivation(ctx context.Context, c api.DeploymentChange) error 
 	if err != nil {
 		return err
 	}
-	ctx, keep := d.review(ctx, spec.Stages, append(spec.Sources(), spec.Output)...)
+	reviewed, keep := d.review(ctx, spec.Stages, append(spec.Sources(), spec.Output)...)
 	defer keep()
-	return d.addChecked(d.b.derivations.On(d.Image).DerivationCommand(ctx, c.Name, spec, c.Version))
+	put, err := d.b.derivations.On(d.Image).DerivationCommand(reviewed, c.Name, spec, c.Version)
+	put.Mixed = put.Rows != nil && d.allowed(c.Name).AllowMixed
+	if err = d.addChecked(put, err); !metadata.NeedsRebuild(err) {
+		return err
+	}
+	request := admin.RebuildRequest{Name: c.Name, Spec: spec, Expected: c.Version, Allow: d.allowed(c.Name)}
+	return d.addChecked(d.b.derivations.RebuildCommand(ctx, d.Image, request))
+}
+
+// allowed returns what the rebuild of a derivation may do.
+func (d *drafter) allowed(name string) api.RebuildSpec {
+	return allowedInChange(slices.Contains(d.request.AllowMixed, name), d.request.AllowDataLoss)
+}
+
+// checkRebuilds follows the last change, because a rebuild must suit the whole new flow.
+func (d *drafter) checkRebuilds(ctx context.Context) error {
+	for change, name := range d.Rebuilds() {
+		if err := d.b.derivations.CheckRebuild(ctx, d.Image, name, d.allowed(name)); err != nil {
+			return errcode.From(err).With("change", change)
+		}
+	}
+	return nil
 }
 
 func (d *drafter) connector(ctx context.Context, c api.DeploymentChange) error {

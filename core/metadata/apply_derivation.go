@@ -83,6 +83,10 @@ func (c AlterDerivation) apply(next *Image, at time.Time) (Result, error) {
 	if old == nil {
 		return Result{}, errcode.New(errcode.UnknownDerivation, "there is no derivation %q", clip(c.Name))
 	}
+	old, resumed, err := c.resumeCopy(next, old, at)
+	if err != nil || resumed && c.Skip != nil {
+		return Result{Changed: true, Derivation: old}, err
+	}
 	d := *old
 	if c.Skip != nil {
 		if err := c.addSkip(next, &d); err != nil {
@@ -144,6 +148,9 @@ func (HaltDerivation) kind() (string, int) { return "halt_derivation", 1 }
 
 func (c HaltDerivation) apply(next *Image, at time.Time) (Result, error) {
 	old := next.derivations.Get(c.Name)
+	if old != nil && old.Version != c.Version {
+		old = old.Latest()
+	}
 	if old == nil || old.Version != c.Version || old.Resumed != c.Resumed || old.Paused {
 		return Result{}, nil
 	}

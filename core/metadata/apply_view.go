@@ -105,7 +105,7 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 		return Result{}, err
 	}
 	start, err := c.startFrom(old)
-	if err != nil {
+	if err = cmp.Or(err, refuseDuringRebuild(old)); err != nil {
 		return Result{}, err
 	}
 	stages, err := next.ResolveStages(abi.PlaceDerivation, c.Topic, c.Stages)
@@ -187,9 +187,13 @@ func (c SettleDerivation) apply(next *Image, _ time.Time) (Result, error) {
 	return Result{Changed: true, Derivation: &d}, nil
 }
 
+// putDerivation stores a derivation, or the copy of its rebuild.
 func (i *Image) putDerivation(d *Derivation) {
+	if d.IsCopy() {
+		d = i.withCopy(d)
+	}
 	i.derivations = i.derivations.With(d.Name, d)
-	for _, step := range d.Steps() {
+	for _, step := range d.runningSteps() {
 		i.derivedByID = i.derivedByID.With(step.ID, step)
 	}
 }
@@ -259,7 +263,7 @@ func (d *Derivation) withFollowers(i *Image) []*Derivation {
 	return found
 }
 
-func (c DeleteDerivation) apply(next *Image, _ time.Time) (Result, error) {
+func (c DeleteDerivation) apply(next *Image, at time.Time) (Result, error) {
 	d := next.derivations.Get(c.Name)
 	if err := expectVersion("derivation "+c.Name, c.Expected, derivationVersion(d, c.Expected)); err != nil {
 		return Result{}, err
@@ -267,8 +271,7 @@ func (c DeleteDerivation) apply(next *Image, _ time.Time) (Result, error) {
 	if d == nil {
 		return Result{}, errcode.New(errcode.UnknownDerivation, "there is no derivation %q", clip(c.Name))
 	}
-	next.derivations = next.derivations.Without(c.Name)
-	next.forgetShuffle(d)
+	next.abandon(d, at)
 	return Result{Changed: true, Derivation: d}, nil
 }
 

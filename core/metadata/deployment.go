@@ -237,7 +237,7 @@ func (c SwitchFlow) apply(next *Image, at time.Time) (Result, error) {
 func checkSwitchable(c Command) error {
 	switch c.(type) {
 	case AlterTopic, SetPipeline, DeletePipeline, PutView, DeleteView, PutDerivation, AlterDerivation, DeleteDerivation,
-		OrderRows, PutConnector, AlterConnector, DeleteConnector:
+		BeginRebuild, OrderRows, PutConnector, AlterConnector, DeleteConnector:
 		return nil
 	}
 	return errcode.New(errcode.InvalidRequest, "a switch cannot contain the command %s", Kind(c))

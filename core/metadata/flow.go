@@ -161,7 +161,7 @@ func (c NoteRoutes) apply(next *Image, at time.Time) (Result, error) {
 	if old == nil {
 		return Result{}, nil
 	}
-	d := *next.Derivation(old.Name)
+	d := *old.Declared()
 	routed := extend(d.Routed)
 	if slices.Equal(routed, d.Routed) {
 		return Result{}, nil

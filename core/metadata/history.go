@@ -147,6 +147,9 @@ func (i *Image) stagesOf(n flow.Node) (stages []Stage, updated time.Time) {
 		for _, r := range d.Retired {
 			stages = append(stages, r.Stages...)
 		}
+		if d.Rebuild != nil {
+			stages = append(stages, d.Rebuild.Copy.Stages...)
+		}
 		return append(stages, d.Stages...), d.UpdatedAt
 	}
 	return nil, time.Time{}

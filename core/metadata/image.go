@@ -170,7 +170,8 @@ func (i *Image) Derivations() []*Derivation { return sorted(i.derivations) }
 // Derived reports whether a derivation reads from one of the topics that match, without listing all of them.
 func (i *Image) Derived(match func(topic string) bool) bool {
 	for _, d := range i.derivations.All() {
-		if slices.ContainsFunc(d.Sources(), match) || d.Shuffle != nil && match(d.Shuffle.Topic()) {
+		if slices.ContainsFunc(d.Sources(), match) || d.Shuffle != nil && match(d.Shuffle.Topic()) ||
+			d.Latest().Shuffle != nil && match(d.Latest().Shuffle.Topic()) {
 			return true
 		}
 	}
@@ -235,7 +236,14 @@ func (i *Image) users(match func(user) bool) []user {
 		add(user{kind: viewUser, name: v.Name, stages: v.Stages, topics: []string{v.Topic}})
 	}
 	for _, d := range i.derivations.All() {
-		add(user{kind: derivationUser, name: d.Name, stages: d.Stages, topics: append(d.Sources(), d.Output)})
+		own := user{kind: derivationUser, name: d.Name, stages: d.Stages, topics: append(d.Sources(), d.Output)}
+		if r := d.Rebuild; r != nil {
+			own.stages = slices.Concat(d.Stages, r.Copy.Stages)
+			for _, s := range r.Copy.StandIns {
+				own.topics = append(own.topics, s.Topic)
+			}
+		}
+		add(own)
 		for _, r := range d.Retired {
 			add(user{kind: derivationUser, name: d.Name, stages: r.Stages, version: r.Version})
 		}

@@ -255,6 +255,9 @@ type Derivation struct {
 	// ReadsRows.
 	Reading string       `json:"reads,omitempty"`
 	Rows    *RowGrouping `json:"rows,omitempty"`
+	// Rebuild is set while the derivation is being rebuilt, and StandIns in the copy of that rebuild.
+	Rebuild  *Rebuild  `json:"rebuild,omitempty"`
+	StandIns []StandIn `json:"stand_ins,omitempty"`
 	// Inputs lists the sources if there are several. Topic is then the first of them.
 	Inputs []Input `json:"inputs,omitempty"`
 	// Shuffle is set if the derivation is repartitioned. Step is set only in the results of Steps.

@@ -345,11 +345,11 @@ func (b *body) fillDerivations(i *Image) error {
 		if d.SourcePartitions < 0 {
 			return fmt.Errorf("derivation %d of the list had a source of %d partitions", n, d.SourcePartitions)
 		}
-		if !i.validShuffle(d) {
-			return fmt.Errorf("derivation %d of the list has an invalid repartitioning", n)
+		if !i.validShuffle(d) || !i.validRebuild(d) {
+			return fmt.Errorf("derivation %d of the list has an invalid repartitioning or rebuild", n)
 		}
 		derivations[d.Name] = d
-		for _, step := range d.Steps() {
+		for _, step := range d.runningSteps() {
 			byID[step.ID] = step
 		}
 	}

@@ -274,6 +274,8 @@ func TestCommandGolden(t *testing.T) {
 		OrderRows{Name: "d", Version: 2, Grouping: Grouping{Stage: 1, By: GroupByKey, Orders: true, Merged: true}, Late: true})
 	commands = append(commands, SetMaintenance{ID: "1", Enabled: true}, NoteDueHeader{Topic: 1})
 	commands = append(commands, SkipInView{Name: "v", Expected: 1, Skip: ViewSkip{Partition: 2, Offset: 3}, LogStart: 1})
+	commands = append(commands, AdvanceRebuild{ID: 2, Attempt: 1, Claims: true, Phase: RebuildWriting, Problem: "p"}, CancelRebuild{Name: "d"},
+		BeginRebuild{Put: PutDerivation{Name: "d"}, StandIns: []StandIn{{Topic: "t", Letters: true}}, StartFrom: StartLatest, Frozen: true, Mixed: true})
 	var lines bytes.Buffer
 	seen := map[string]bool{}
 	for _, c := range commands {

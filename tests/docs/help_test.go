@@ -29,6 +29,7 @@ const (
 var parsedOnly = map[string]string{
 	"wasmill serve":                  startsBroker,
 	"wasmill dev":                    startsBroker,
+	"rebuild revenue --cancel":       "needs a rebuild in progress",
 	"wasmill bench":                  benchmark,
 	"wasmill cluster drain 2":        needsCluster,
 	"maintenance enable 2":           needsCluster,

@@ -84,9 +84,10 @@ var routeRules = map[string][2]string{
 	"POST /v1/deployments/0/switch": {managers, `{"changes":[]}`},
 
 	"GET /v1/derivations": {everybody}, "GET /v1/derivations/x": {describers}, "DELETE /v1/derivations/x": {developers},
-	"PUT /v1/derivations/x":       {developers, `{"topic":"raw","output":"x",` + stagesBody + "}"},
-	"GET /v1/derivations/x/state": {describers},
-	"PATCH /v1/derivations/x":     {developers, `{"paused":true}`},
+	"PUT /v1/derivations/x":          {developers, `{"topic":"raw","output":"x",` + stagesBody + "}"},
+	"GET /v1/derivations/x/state":    {describers},
+	"POST /v1/derivations/x/rebuild": {developers, "{}"}, "DELETE /v1/derivations/x/rebuild": {developers},
+	"PATCH /v1/derivations/x": {developers, `{"paused":true}`},
 
 	"POST /v1/stream-time/advance": {admins},
 

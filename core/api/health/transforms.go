@@ -15,6 +15,7 @@ func (r *report) checkDerivations(ctx context.Context, s Source) error {
 		p := problem{Kind: api.ProblemOfDerivation, Name: d.Name, Topic: d.Topic, Version: d.Version}
 		r.examinePause(p, d)
 		r.examineProgress(p, d)
+		r.examineRebuild(p, d)
 		r.examineStages(p, "", d.Failures)
 		r.examineAccount(p, d.Account, d.DiscardedRecord, !d.Paused) // the acknowledgement is a resume
 		r.examineLate(ctx, s, p, d)

@@ -200,6 +200,8 @@ func transformRoutes(b *broker.Broker) []*wire.Route {
 		{Method: get, Pattern: derivation, Handle: h.GetDerivation},
 		{Method: patch, Pattern: derivation, Handle: h.AlterDerivation},
 		{Method: del, Pattern: derivation, Handle: h.DeleteDerivation},
+		{Method: post, Pattern: derivation + "/rebuild", Handle: h.StartRebuild},
+		{Method: del, Pattern: derivation + "/rebuild", Handle: h.CancelRebuild},
 	}
 }
 

@@ -98,7 +98,8 @@ func (m *Manager) Reconcile(ctx context.Context, specs []Spec) (complete bool) {
 
 // runAlike reports whether the tasks of one state of a derivation also serve another.
 func runAlike(a, b *metadata.Derivation) bool {
-	return a.Version == b.Version && a.Paused == b.Paused && a.Held == b.Held && a.Halted == b.Halted && a.Resumed == b.Resumed
+	return a.Version == b.Version && a.Paused == b.Paused && a.Held == b.Held && a.Halted == b.Halted && a.Resumed == b.Resumed &&
+		len(a.StandIns) == len(b.StandIns)
 }
 
 // replace puts a new version, or one that is paused or resumed, in the place of old, which is nil if the derivation did
@@ -194,9 +195,9 @@ func (m *Manager) newTask(d *derivation, at SourceAt, versions *commit.Versions)
 		input: topicInput{}, counts: d.countsOf(at.Number), answers: &answerLog{Partition: p, logs: o.AnswerLogs},
 		status: status{begun: make(chan struct{}), ended: make(chan struct{}), calls: make(chan func(context.Context))},
 	}
-	t.commit = commit.NewWriter(p, commit.Options{
+	t.commit = commit.NewWriter(p, redirected(p, o, commit.Options{
 		Topics: o.Topics, Versions: versions, PlanOf: withoutAccount, OnSettled: o.OnSettled, Route: o.Route, Write: o.Write,
-	})
+	}))
 	if d.meta.IsTail() {
 		t.input = &shuffleInput{Partition: p, options: o, commit: t.commit}
 	}

@@ -16,7 +16,7 @@ import (
 func (t *task) noteRoutes(ctx context.Context, outputs []transform.Output) error {
 	image, id := t.Image(), t.Meta.ID
 	d := image.DerivationByID(id)
-	if d == nil || !t.commit.HasRoutes() || t.options.Flow == nil {
+	if d == nil || t.Meta.IsCopy() || !t.commit.HasRoutes() || t.options.Flow == nil {
 		return nil
 	}
 	edges, note := flows.Of(image).From(flowgraph.Derivation.Named(d.Name)), metadata.NoteRoutes{ID: id}

@@ -52,7 +52,7 @@ func storedSpecs(image *metadata.Image) (all []Spec) {
 	for _, v := range image.Views() {
 		all = append(all, Spec{Place: abi.PlaceView, Topic: v.Topic, Output: v.Name, Stages: v.Stages})
 	}
-	for _, d := range image.Derivations() {
+	for _, d := range image.Running() {
 		for _, topic := range d.Sources() {
 			all = append(all, Spec{Place: abi.PlaceDerivation, Name: d.Name, Topic: topic, Stages: d.Stages, Inputs: d.Inputs})
 		}

@@ -45,6 +45,8 @@ type (
 	RecordSkip         = api.RecordSkip
 	RecordPosition     = api.RecordPosition
 	DerivationChange   = api.DerivationChange
+	Rebuild            = api.Rebuild
+	RebuildSpec        = api.RebuildSpec
 	Derivation         = api.Derivation
 	DerivationProgress = api.DerivationProgress
 	StageFailures      = api.StageFailures

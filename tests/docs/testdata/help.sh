@@ -95,6 +95,12 @@ echo 1 | wasmill produce orders --key alice
 examples derive 'derive create'
 until wasmill derive state totals alice 2>&1 | grep count; do sleep 0.1; done
 examples 'derive state' 'derive get' 'derive pause' 'derive resume' 'derive replay' 'derive delete'
+wasmill topic create revenue-rows --config cleanup.policy=compact
+echo '{"total":5}' | wasmill produce revenue-rows --key alice
+wasmill topic create revenue --config cleanup.policy=compact
+wasmill derive create revenue --topic revenue-rows --output revenue --stage 'filter,config={"keep":"value.total > 0"}'
+examples 'derive rebuild'
+wasmill derive delete revenue
 topics malformed
 seq 0 41 | sed 's/^/not JSON /' | wasmill produce malformed --partition 0
 wasmill derive create totals --topic malformed --output order-totals --start-from 41 --stage 'redact@2,config={"mask":["email"]}'

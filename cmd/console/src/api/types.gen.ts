@@ -792,9 +792,19 @@ export interface DeploymentChange {
   connector?: unknown;
 }
 
+/** DeploymentRebuild is a rebuild that the change with an index has started or joined. */
+export interface DeploymentRebuild {
+  /** The index of the change. */
+  change: number;
+  /** As in Rebuild. */
+  id: Int;
+}
+
 /** DeploymentResult is the response to a DeploymentSwitch. */
 export interface DeploymentResult {
   warnings: DeploymentWarning[] | null;
+  /** The changes of derivations that take effect when their rebuilds have finished. */
+  rebuilds?: DeploymentRebuild[];
 }
 
 /** DeploymentStart is the body of POST /v1/deployments. */
@@ -809,6 +819,8 @@ export interface DeploymentSwitch {
   changes: DeploymentChange[] | null;
   /** The names of steps that are switched even if records then pass parts of both flows. */
   allow_mixed?: string[];
+  /** Also rebuild a derivation whose source no longer has all records that its results stem from. */
+  allow_data_loss?: boolean;
   /** How long a step may make no progress before the switch is refused. Default: 20000. */
   drain_timeout_ms?: Int;
   /** How long producers may wait for steps and transactions in one attempt. Default: 4000. */
@@ -863,6 +875,8 @@ export interface Derivation {
   reads_by_default?: boolean;
   /** It reads a table as events by default, so changed and deleted rows leave wrong results. A rebuild corrects that. */
   misreads_rows?: boolean;
+  /** Present while it is being rebuilt. */
+  rebuild?: Rebuild;
   /** Present if records pass through an internal topic that brings their groups together. */
   repartition?: Repartition;
   /** A group can be in several source partitions, each with its own state. A replay repartitions the derivation. */
@@ -1984,6 +1998,41 @@ export interface QuotaLimits {
 /** QuotaList is the response to GET /v1/quotas. */
 export interface QuotaList {
   quotas: Quota[];
+}
+
+/** Rebuild describes a rebuild that is in progress. The rest of its derivation describes the old version. */
+export interface Rebuild {
+  /** The id that the derivation will have. */
+  id: Int;
+  /** The version that it will have at least. */
+  version: Int;
+  /** waiting: for a rebuild upstream. building: the new version reads the sources. From stopping on, the old version rests. writing: the outputs get the difference, and the rebuild can no longer be canceled. */
+  phase: "waiting" | "building" | "stopping" | "draining" | "comparing" | "writing";
+  started_at: string;
+  /** The sum of the new version's offsets in the sources. */
+  processed: Int;
+  /** The source records that it has yet to process. */
+  lag: Int;
+  /** The old version rests in every phase, because a deployment has changed the steps around it. */
+  frozen?: boolean;
+  /** The new version has paused itself. A resume, a skip or other stages continue the rebuild. */
+  paused?: boolean;
+  /** The record at which it has paused, if that can be skipped. */
+  paused_record?: RecordPosition;
+  /** Why it has paused, or is being retried. */
+  error?: string;
+}
+
+/** RebuildSpec is the body of POST /v1/derivations/{derivation}/rebuild. */
+export interface RebuildSpec {
+  /** As in DerivationSpec. If absent, a derivation keeps the reading that it has chosen, or else gets the default. */
+  reads?: "rows" | "events";
+  /** Also rebuild if a source no longer has all records that the results stem from. */
+  allow_data_loss?: boolean;
+  /** Also rebuild if a stateful derivation on events would count the changed rows a second time. */
+  allow_duplicates?: boolean;
+  /** Also rebuild from records that were stored before a deployment moved a mask upstream, or into a topic with other writers. The rows that only the old version has written then stay in that topic. */
+  allow_mixed?: boolean;
 }
 
 /** RecordOutcome counts the records with one outcome. The other fields describe the last such record; they are empty for stored, filtered and absorbed records. */

@@ -133,6 +133,10 @@ func (r Redactor) Derivation(ctx context.Context, d *api.Derivation) *api.Deriva
 			d.Inputs[n].Key = ""
 		}
 		hide(&d.PauseReason, s.records)
+		if d.Rebuild != nil {
+			r.hideFiller(ctx, &d.Rebuild.Error)
+			hide(&d.Rebuild.Error, s.records && r.Permits(ctx, auth.Alter, auth.Derivation.Named(d.Name)))
+		}
 		s.account(d.Account)
 		for n := range d.Progress {
 			r.hideFiller(ctx, &d.Progress[n].Error)

@@ -302,7 +302,7 @@ func (svc *Derivations) describeDerivation(ctx context.Context, m *metadata.Deri
 		tail, led := svc.describeStep(ctx, s.ID, &stages)
 		addTail(&info, s, image.Topic(s.Topic()).Partitions, led, tail)
 	}
-	info.Failures, info.Stats = stages.Failures, stages.Stats
+	info.Failures, info.Stats, info.Rebuild = stages.Failures, stages.Stats, svc.describeRebuild(ctx, m.Rebuild)
 	if text, certain := svc.Topics.groupings(image).warning(ctx, image.Derivation(m.Name)); text != "" {
 		info.Warnings, info.SplitGroups = []string{text}, certain
 	} else if svc.SplitKeys.Found(image, image.Derivation(m.Name)) {

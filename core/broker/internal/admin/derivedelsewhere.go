@@ -84,7 +84,7 @@ func (svc *Derivations) Settled() []metadata.SettleDerivation {
 		return svc.drains.settle(svc.Lifetime, svc, svc.Manager.Settled(nil))
 	}
 	told := map[uint64][]derive.Progress{}
-	for _, d := range metadata.StepsOf(svc.Meta.Image().Derivations()) {
+	for _, d := range metadata.StepsOf(svc.Meta.Image().Running()) {
 		if len(d.Retired) == 0 {
 			continue
 		}

@@ -28,7 +28,7 @@ func (svc *Derivations) checkReplay(ctx context.Context, name string, change api
 		return nil // it has no results yet
 	}
 	if !change.AllowDataLoss && !svc.isCleared(ctx, d) {
-		if err := svc.checkRebuild(ctx, image, d, start); err != nil {
+		if err := svc.checkReplayedState(ctx, image, d, start); err != nil {
 			return err
 		}
 	}
@@ -75,8 +75,8 @@ func (svc *Derivations) checkDownstream(ctx context.Context, from flow.Node) err
 		With("used_by", []string{victim.String()})
 }
 
-// checkRebuild refuses to delete state unless the replay reads every record that may have contributed to it.
-func (svc *Derivations) checkRebuild(ctx context.Context, image *metadata.Image, d *metadata.Derivation, start metadata.Start) error {
+// checkReplayedState refuses to delete state unless the replay reads every record that may have contributed to it.
+func (svc *Derivations) checkReplayedState(ctx context.Context, image *metadata.Image, d *metadata.Derivation, start metadata.Start) error {
 	stateful, err := flows.KeepsState(ctx, svc.Transforms.Loader, image, d)
 	if err != nil || !stateful {
 		return err
@@ -94,8 +94,16 @@ func (svc *Derivations) findGap(ctx context.Context, image *metadata.Image, d *m
 	if began, _ := metadata.ParseStart(d.StartFrom); start.Latest || start != (metadata.Start{}) && start != began {
 		return "it does not start at the earliest record", nil
 	}
+	return svc.findLostRecords(ctx, image, d, start, true)
+}
+
+// findLostRecords says which records from start on the sources of a derivation lack, or returns "". allVersions means that
+// it also needs the records that later ones with their keys have replaced.
+func (svc *Derivations) findLostRecords(
+	ctx context.Context, image *metadata.Image, d *metadata.Derivation, start metadata.Start, allVersions bool,
+) (string, error) {
 	for _, source := range d.Sources() {
-		if image.Topic(source).Compacted() {
+		if allVersions && image.Topic(source).Compacted() {
 			return fmt.Sprintf("compaction may have removed records from topic %s", source), nil
 		}
 		t, err := svc.Topics.Topic(ctx, source)
@@ -104,7 +112,7 @@ func (svc *Derivations) findGap(ctx context.Context, image *metadata.Image, d *m
 		}
 		for _, p := range t.State {
 			if p.Leader == "" {
-				return "", errcode.New(errcode.NotLeaderOrFollower, "cannot check the replay, because %s/%d has no leader; retry", source, p.Partition)
+				return "", errcode.New(errcode.NotLeaderOrFollower, "cannot check the source, because %s/%d has no leader; retry", source, p.Partition)
 			}
 			if p.LogStartOffset > start.Offset {
 				return fmt.Sprintf("topic %s no longer has its oldest records", source), nil

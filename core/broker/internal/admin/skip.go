@@ -28,6 +28,9 @@ func (svc *Derivations) skip(ctx context.Context, name string, change api.Deriva
 	if d == nil {
 		return nil, remedy.ListDerivations.New(errcode.UnknownDerivation, "there is no derivation %q", name)
 	}
+	if d.Latest().Halted != "" {
+		d = d.Latest()
+	}
 	if len(d.Inputs) == 0 && s.Topic == d.Topic {
 		s = &api.RecordSkip{Partition: s.Partition, Offset: s.Offset, DeadLetterTopic: s.DeadLetterTopic}
 	}

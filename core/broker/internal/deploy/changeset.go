@@ -28,6 +28,8 @@ type change struct {
 	grown   bool // a topic gets more partitions
 	// tuned means that only the settings of a sink change, so it delivers the same records in both flows.
 	tuned bool
+	// rebuilt means that a derivation begins anew beside its old version. It implies existed and fromPast.
+	rebuilt bool
 }
 
 // sensitive reports whether records of the other flow could harm the step.
@@ -87,8 +89,10 @@ func compare(before, after version) *changeset {
 	for _, name := range diff.Derivations {
 		old, now := before.Derivation(name), after.Derivation(name)
 		if old == nil || now == nil || old.Version != now.Version {
+			rebuilt := old != nil && now != nil && old.ID != now.ID && now.FirstID != 0
 			s.changes[flow.Derivation.Named(name)] = change{
-				existed: old != nil, fromEnd: old == nil && now.StartFrom != api.StartEarliest, fromPast: old == nil && now.StartFrom != api.StartLatest,
+				existed: old != nil, fromEnd: old == nil && now.StartFrom != api.StartEarliest,
+				fromPast: rebuilt || old == nil && now.StartFrom != api.StartLatest, rebuilt: rebuilt,
 			}
 		}
 	}
@@ -221,6 +225,9 @@ func (v version) paused(n flow.Node) (paused bool, reason string) {
 // stages returns the stages of a step, including those of a candidate.
 func (v version) stages(n flow.Node) []metadata.Stage {
 	if d := v.Derivation(n.Name); n.Kind == flow.Derivation && d != nil {
+		if d.Rebuild != nil && d.Rebuild.Frozen { // the flow has been switched to these
+			return d.Rebuild.Copy.Stages
+		}
 		return d.Stages
 	}
 	if view := v.View(n.Name); n.Kind == flow.View && view != nil {

@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"context"
-	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -27,7 +26,7 @@ type entry struct {
 
 // Add appends a command, unless the metadata would refuse it.
 func (d *Draft) Add(c metadata.Command) error {
-	image, result, err := metadata.Apply(d.Image, metadata.Entry{At: time.Now(), Command: c})
+	image, result, err := preview(d.Image, c)
 	if err == nil {
 		d.Image, d.entries = image, append(d.entries, entry{command: c, result: result, change: d.Change})
 	}
@@ -56,6 +55,8 @@ func (d *Draft) Staged() (nodes []flow.Node) {
 			nodes = append(nodes, flow.View.Named(c.Name))
 		case metadata.PutDerivation:
 			nodes = append(nodes, flow.Derivation.Named(c.Name))
+		case metadata.BeginRebuild:
+			nodes = append(nodes, flow.Derivation.Named(c.Put.Name))
 		}
 	}
 	return nodes
@@ -85,7 +86,7 @@ func (d *Draft) rebuildLate(ctx context.Context) error {
 // applyTo returns an image with the commands.
 func (d *Draft) applyTo(image *metadata.Image) (_ *metadata.Image, err error) {
 	for _, e := range d.entries {
-		if image, _, err = metadata.Apply(image, metadata.Entry{At: time.Now(), Command: e.command}); err != nil {
+		if image, _, err = preview(image, e.command); err != nil {
 			return nil, errcode.From(err).With("change", e.change)
 		}
 	}

@@ -21,6 +21,8 @@ type query struct {
 	Step flow.Node `json:"step"`
 	// Goal has an offset for each partition. A sink saves its position as soon as it has reached them.
 	Goal []int64 `json:"goal,omitempty"`
+	// ID, in place of Step, names a step of a derivation or of its copy.
+	ID uint64 `json:"id,omitempty"`
 }
 
 // report is the progress of a derivation or sink. A list of them is the response of remote.ServiceDrain.
@@ -43,8 +45,8 @@ func (s *Service) localReports(ctx context.Context, queries []query) []report {
 	for i, q := range queries {
 		n, r := q.Step, &reports[i]
 		r.Partitions = map[int32]derive.Drain{}
-		if id, ok := (version{Image: image}).stepID(n); ok {
-			r.Partitions = s.Derivations.Manager.Drains(id)
+		if id, ok := (version{Image: image}).stepID(n); ok || q.ID != 0 {
+			r.Partitions = s.Derivations.Manager.Drains(cmp.Or(q.ID, id))
 		} else if c := (metadata.Connectors{Image: image}).Get(string(n.Kind), n.Name); n.Kind == flow.Sink && c != nil {
 			r.Delivers = s.Sinks.Runs(c.ID)
 			for _, p := range s.Sinks.Flush(ctx, c, q.Goal) {
@@ -59,8 +61,17 @@ func (s *Service) localReports(ctx context.Context, queries []query) []report {
 func (s *Service) reports(ctx context.Context, steps []flow.Node, goals map[flow.Node][]int64) []report {
 	var queries []query
 	for _, n := range steps {
-		queries = append(queries, query{n, goals[n]})
+		queries = append(queries, query{Step: n, Goal: goals[n]})
 	}
+	return s.ask(ctx, queries)
+}
+
+// Drains describes the source partitions of a derivation's step that have a leader.
+func (s *Service) Drains(ctx context.Context, id uint64) map[int32]derive.Drain {
+	return s.ask(ctx, []query{{ID: id}})[0].Partitions
+}
+
+func (s *Service) ask(ctx context.Context, queries []query) []report {
 	all, leaders := s.localReports(ctx, queries), s.Fresh.Leaders
 	if leaders.Peers == nil {
 		return all

@@ -63,7 +63,7 @@ func (p *scheduler) choose(n flow.Node, c change) {
 		return
 	}
 	for next := range p.below(n) {
-		if paused, _ := p.before.paused(next); !isReader(next) || paused && p.deletes(next) && !p.succeeded(next) {
+		if paused, _ := p.before.paused(next); !isReader(next) || p.changes[next].rebuilt || paused && p.deletes(next) && !p.succeeded(next) {
 			continue
 		}
 		if p.changes[next].existed || p.before.feeds(next, p.sensitive) || p.after.feeds(next, p.startsFromEnd) {

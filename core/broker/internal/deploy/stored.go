@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -34,7 +35,7 @@ func (s *changeset) findExposures(assumed bool) {
 			continue
 		}
 		for _, reader := range w.readers() {
-			if e := w.exposureAt(reader); e.risk != "" && (!assumed || e.evident) {
+			if e := w.exposureAt(reader); e.risk != "" && (!assumed || e.evident) && !w.replacesRowsOf(reader) {
 				e.reader, e.writer, e.topics = reader, n, w.topicsAbove(reader)
 				c := s.changes[n]
 				c.exposed = true
@@ -243,5 +244,5 @@ func (w *switchover) checkStored(ctx context.Context) error {
 		}
 		return w.blocked(ctx, e.reader, fmt.Sprintf("%s in the stored records that the old version of %s wrote: %s", e.risk, writer, remedy), "")
 	}
-	return w.checkNewDerivations(ctx)
+	return cmp.Or(w.checkNewDerivations(ctx), w.checkRebuilds(ctx))
 }

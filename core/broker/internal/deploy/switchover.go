@@ -144,6 +144,7 @@ func (w *switchover) compare(ctx context.Context) (*changeset, error) {
 	if w.restartRenamed(set.kept) {
 		return w.compare(ctx)
 	}
+	w.freezeRebuilds(set)
 	return set, nil
 }
 

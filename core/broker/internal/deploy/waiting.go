@@ -34,7 +34,7 @@ type keptState struct {
 func (s *changeset) findKeptStates() {
 	for _, d := range s.after.Derivations() {
 		n := flow.Derivation.Named(d.Name)
-		if old := s.before.Derivation(d.Name); old == nil || old.ID != d.ID {
+		if old := s.before.Derivation(d.Name); old == nil || old.ID != d.ID || d.OnRows() { // totals of rows follow their source
 			continue
 		}
 		was := s.before.identifiedStages(n)

@@ -14,7 +14,7 @@ import (
 // ownerID returns the id of the derivation or step in the name of an internal topic.
 func ownerID(topic string) (id uint64, internal bool) {
 	number, internal := strings.CutPrefix(topic, catalog.StateTopicPrefix)
-	number = strings.TrimSuffix(strings.TrimSuffix(number, answerLogSuffix), metadata.ShuffleTopicSuffix)
+	number, _, _ = strings.Cut(number, "_") // the suffix of an answer log, a shuffle topic or a stand-in
 	id, err := strconv.ParseUint(number, 10, 64)
 	return id, internal && err == nil
 }

@@ -10,7 +10,7 @@ import (
 // its output. A paused derivation has written its checkpoint.
 func HoldsCompaction(image *metadata.Image, topic, origin string) bool {
 	id, _ := derive.DerivationOf(origin)
-	return Reads(image, topic, origin) && !image.DerivationByID(id).Paused && image.Topic(topicOf(id)) != nil
+	return Reads(image, topic, origin) && !image.DerivationByID(id).Rests() && image.Topic(topicOf(id)) != nil
 }
 
 // Reads reports whether the position of an origin in a topic is that of a derivation in its source.

@@ -56,7 +56,7 @@ func (r *Readers) byTopic() map[metadata.TopicID][]reader {
 			all[t.ID] = append(all[t.ID], found)
 		}
 	}
-	for _, d := range image.Derivations() {
+	for _, d := range image.Running() {
 		for _, step := range d.Steps() {
 			add(step.Topic, reader{kindDerivation, d.Name, d.Paused, func(p *partition.Partition, number int32) (int64, bool) {
 				return derive.SavedOffset(p, number, step.ID)

@@ -47,6 +47,10 @@ func subjectOf(command metadata.Command) Subject {
 		return Subject{abi.PlaceDerivation, c.Name}
 	case metadata.AlterDerivation:
 		return Subject{abi.PlaceDerivation, c.Name}
+	case metadata.BeginRebuild:
+		return Subject{abi.PlaceDerivation, c.Put.Name}
+	case metadata.CancelRebuild:
+		return Subject{abi.PlaceDerivation, c.Name}
 	case metadata.OrderRows:
 		return Subject{abi.PlaceDerivation, c.Name}
 	case metadata.DeleteDerivation:

@@ -20,12 +20,13 @@ type Subject struct {
 // loadKey tells the steps of a derivation apart.
 type loadKey struct {
 	Subject
+	id    uint64 // of a derivation, whose copy has the same name
 	tail  bool
 	input string // the topic of a head, if there are several
 }
 
 func keyOf(spec transform.Spec) loadKey {
-	key := loadKey{Subject: Subject{spec.Place, spec.Name}, tail: spec.Tail}
+	key := loadKey{Subject: Subject{spec.Place, spec.Name}, id: spec.DerivationID, tail: spec.Tail}
 	if len(spec.Inputs) > 0 {
 		key.input = spec.Topic
 	}

@@ -75,7 +75,8 @@ func (r *Reconciler) viewPermit(v *metadata.View) *lease.Permit {
 func (r *Reconciler) DerivationGuard(d *metadata.Derivation) partition.Guard {
 	return r.Lease.Permit(fmt.Sprintf("derivation %q", d.Name), r.applied.Version(), func(image *metadata.Image) bool {
 		now := image.DerivationByID(d.ID)
-		return now != nil && now.Version == d.Version && now.Paused == d.Paused && (d.Held || !now.Held)
+		return now != nil && now.Version == d.Version && now.Rests() == d.Paused && now.IsCopy() == d.IsCopy() &&
+			(d.Held || !now.Held)
 	})
 }
 

@@ -144,11 +144,19 @@ func (p *Proposer) room(c metadata.Command) error {
 				added = max(added, int64(t.Partitions)/int64(max(len(image.Brokers())/int(t.Replication), 1))) // of its shuffle topic
 			}
 		}
+	case metadata.BeginRebuild:
+		image := p.Meta.Image()
+		for _, s := range c.StandIns {
+			if t := image.Topic(s.Topic); t != nil {
+				added += int64(t.Partitions) / int64(max(len(image.Brokers())/int(t.Replication), 1))
+			}
+		}
 	case metadata.DeleteTopic, metadata.DeletePipeline, metadata.DeleteView, metadata.DeleteDerivation, metadata.DeleteModule,
 		metadata.DeleteSecret, metadata.DeleteQuota, metadata.AlterDerivation, metadata.HaltDerivation,
 		metadata.SettleDerivation, metadata.RevokeToken, metadata.DeleteUser, metadata.DeleteACLs, metadata.SeedAdminToken,
 		metadata.AlterConnector, metadata.HaltConnector, metadata.DeleteConnector, metadata.StopLinkedTopics, metadata.PromoteTopics,
 		metadata.BeginDeployment, metadata.RenewDeployment, metadata.HoldSteps, metadata.EndDeployment, metadata.AlterPromotion,
+		metadata.CancelRebuild,
 		metadata.SetMaintenance,                               // it precedes the replacement of a disk
 		metadata.MarkTierStore,                                // uploads free space
 		metadata.AddACLs, metadata.PutUser, metadata.SetQuota: // locking a principal out must work on a full disk

@@ -284,7 +284,7 @@ func (r *Reconciler) derive(todo metadata.Changes, image *metadata.Image) {
 	if len(todo.Derivations) == 0 && !image.Derived(changed) {
 		return
 	}
-	all := image.Derivations()
+	all := image.Running()
 	if r.current != nil && !r.current() { // others may have replaced or deleted them
 		for _, m := range all {
 			r.unreconciled.Derivations = append(r.unreconciled.Derivations, m.Name)
@@ -304,6 +304,10 @@ func (r *Reconciler) derive(todo metadata.Changes, image *metadata.Image) {
 
 // derivation is a derivation with the partitions of its source that are here.
 func (r *Reconciler) derivation(m *metadata.Derivation) derive.Spec {
+	if m.Rests() != m.Paused {
+		m = new(*m)
+		m.Paused = true
+	}
 	spec := derive.Spec{Derivation: m}
 	t := r.Catalog.Table().Topics.Get(m.Topic)
 	if t == nil {

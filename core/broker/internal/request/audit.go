@@ -83,6 +83,10 @@ func DescribeChange(c metadata.Command, r metadata.Result) (message string, what
 			}
 		}
 		return "derivation changed", []any{"derivation", c.Name, "paused", r.Derivation.Paused, "start_from", r.Derivation.StartFrom, "begins_anew", c.StartFrom != ""}
+	case metadata.BeginRebuild:
+		return "rebuild begun", []any{"derivation", c.Put.Name, "version", r.Derivation.Latest().Version, "stages", stageNames(r.Derivation.Latest().Stages)}
+	case metadata.CancelRebuild:
+		return "rebuild canceled", []any{"derivation", c.Name}
 	case metadata.DeleteDerivation:
 		return "derivation deleted", []any{"derivation", c.Name}
 	case metadata.BeginDeployment:

@@ -107,7 +107,7 @@ func (a commands) deploy(cmd *cobra.Command, f *applyFlags) error {
 			if err != nil {
 				return err
 			}
-			return a.apply(ctx, f, in, &plan.Execution{Plan: p, Lease: lease, Warn: warn})
+			return a.apply(ctx, f, in, &plan.Execution{Plan: p, Lease: lease, Warn: warn, Progress: a.Err})
 		}
 		if err := lease.Observe(ctx, !f.dryRun && len(in.problems) == 0); err != nil {
 			return err
@@ -163,7 +163,8 @@ func (a commands) apply(ctx context.Context, f *applyFlags, in *input, e *plan.E
 		}
 	}
 	e.Options = api.DeploymentSwitch{
-		AllowMixed: f.allowMixed, DrainTimeoutMS: f.drainTimeout.Milliseconds(), HoldTimeoutMS: f.holdTimeout.Milliseconds(),
+		AllowMixed: f.allowMixed, AllowDataLoss: f.allowDataLoss,
+		DrainTimeoutMS: f.drainTimeout.Milliseconds(), HoldTimeoutMS: f.holdTimeout.Milliseconds(),
 	}
 	return a.execute(ctx, e)
 }

@@ -16,6 +16,7 @@ type conditionFlag struct {
 	flag     *pflag.Flag // whether it was given: 0 is a version too
 	strict   bool
 	mixed    bool
+	dataLoss bool
 	required bool // version applies although the flag was not given
 }
 
@@ -74,6 +75,9 @@ func (f *conditionFlag) conditions() (all []client.Condition) {
 	}
 	if f.mixed {
 		all = append(all, client.AllowMixed())
+	}
+	if f.dataLoss {
+		all = append(all, client.AllowDataLoss())
 	}
 	switch {
 	case !f.flag.Changed && !f.required:

@@ -16,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/completion"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/rebuilds"
 	"github.com/wasmill/wasmill/core/api/health"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
@@ -23,9 +24,9 @@ import (
 func (a commands) deriveCommand() *cobra.Command {
 	cmd := cmdline.AsGroup(&cobra.Command{
 		Use:   "derive",
-		Short: "Create, list, show, pause, resume, replay and delete derivations",
-		Long: `Create, list, show, pause, resume, replay and delete derivations. A derivation continuously runs a topic's
-records through a pipeline into other topics, each exactly once.`,
+		Short: "Create, list, show, pause, resume, rebuild, replay and delete derivations",
+		Long: `Create, list, show, pause, resume, rebuild, replay and delete derivations. A derivation continuously runs a
+topic's records through a pipeline into other topics, each exactly once.`,
 		Example: `  wasmill derive create totals --topic orders --output order-totals --stage total@1
   wasmill derive list`,
 	})
@@ -36,7 +37,7 @@ records through a pipeline into other topics, each exactly once.`,
 		})
 	condition.registerDelete(remove)
 	cmd.AddCommand(a.deriveCreate(), a.deriveList(), a.deriveGet(), a.derivePause(true), a.derivePause(false), a.deriveReplay(), remove)
-	cmd.AddCommand(a.deriveSkip(), a.deriveState())
+	cmd.AddCommand(a.deriveRebuild(), a.deriveSkip(), a.deriveState())
 	return cmd
 }
 
@@ -75,6 +76,8 @@ func (a commands) deriveReplay() *cobra.Command {
 		Long: `Restart a derivation from a position in its source topic. This deletes its state, such as totals and open
 windows. Its existing output is kept, and the records from that position are processed and written again.
 
+A replay from earliest of a derivation on rows is a rebuild; see 'wasmill derive rebuild'.
+
 A replay is refused if it may not rebuild the state: it starts after the earliest record, or the source is
 compacted or has lost records. It is also refused if a stateful derivation, sink or queue would get the output
 a second time. To rebuild a chain of derivations, pause them all, purge their outputs, and replay each
@@ -100,6 +103,9 @@ a compacted topic after rekey.`,
 			}
 			return a.WithClient(func(c *client.Client) error {
 				d, err := c.AlterDerivation(cmd.Context(), given[0], change)
+				if err == nil {
+					d, err = rebuilds.Finish(cmd.Context(), c, a.Err, d)
+				}
 				if err != nil {
 					return err
 				}
@@ -203,6 +209,9 @@ func (a commands) showDerivation(d *client.Derivation, starting bool) error {
 			fmt.Fprintf(w, "Repartition   %s%s, into %s, %s pending\n", place, by,
 				display.Plural(int64(r.Partitions), "partition"), display.Count(r.Pending))
 		}
+		if d.Rebuild != nil {
+			fmt.Fprintf(w, "Rebuild       %s\n", rebuilds.Describe(d.Rebuild))
+		}
 		fmt.Fprintf(w, "Version       %d\nState         %s\nUpdated       %s\n\n", d.Version, cmp.Or(pauseState(d), "running"), display.When(d.UpdatedAt))
 		if err := a.pipelineTables(w, d.Stages, "", d.Stats, d.Failures); err != nil {
 			return err
@@ -281,6 +290,9 @@ func pauseState(d *client.Derivation) string {
 func derivationState(d client.Derivation) (lag int64, state string) {
 	for _, p := range d.Progress {
 		lag, state = lag+p.Lag, cmp.Or(p.Error, state)
+	}
+	if d.Rebuild != nil {
+		return lag, "rebuild: " + rebuilds.Describe(d.Rebuild)
 	}
 	if d.PauseReason != "" {
 		return lag, pauseState(&d)

@@ -11,6 +11,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/cmdline"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/completion"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/rebuilds"
 	"github.com/wasmill/wasmill/core/errcode"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
@@ -29,7 +30,7 @@ func (a commands) deriveCreate() *cobra.Command {
 		Use:     "create DERIVATION",
 		Aliases: []string{"set"},
 		Short:   "Create or replace a derivation",
-		Long:    "Create or replace a derivation. An existing derivation keeps its position.\n" + stageHelp,
+		Long:    "Create or replace a derivation. An existing derivation keeps its position. If it reads rows, new stages\nrebuild its results.\n" + stageHelp,
 		Example: `  wasmill derive create totals --topic orders --output order-totals --stage total@1
   wasmill derive create alerts --topic logs --output alerts --start-from latest --file alerts.yaml`,
 		Args:              cmdline.Args(1, 1),
@@ -41,6 +42,9 @@ func (a commands) deriveCreate() *cobra.Command {
 			}
 			return a.WithClient(func(c *client.Client) error {
 				d, ignored, err := putDerivation(cmd.Context(), c, given[0], spec, condition.conditions())
+				if err == nil {
+					d, err = rebuilds.Finish(cmd.Context(), c, a.Err, d)
+				}
 				if err != nil {
 					return err
 				}
@@ -56,6 +60,7 @@ func (a commands) deriveCreate() *cobra.Command {
 	condition.registerPut(cmd)
 	condition.registerMixed(cmd)
 	fl := cmd.Flags()
+	fl.BoolVar(&condition.dataLoss, "allow-data-loss", false, "also rebuild the results if the source has lost records")
 	fl.StringVarP(&f.topic, "topic", "t", "", "source topic; for several, use --input")
 	fl.StringArrayVar(&f.inputs, "input", nil, "one of several source topics, as TOPIC or, for join, TOPIC:KEY such as orders:value.id (repeatable)")
 	fl.StringVarP(&f.output, "output", "o", "", "output topic for records that no stage routes elsewhere")

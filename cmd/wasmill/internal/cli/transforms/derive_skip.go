@@ -38,7 +38,7 @@ on_error=drop, or written to --dead-letter-topic. The next record that fails pau
 				if err != nil {
 					return err
 				}
-				if r := d.PausedRecord; r != nil && (r.Topic == "" || r.Topic == skip.Topic) && r.Partition == skip.Partition && r.Offset == skip.Offset {
+				if r := d.PausedRecord; r != nil && d.Rebuild == nil && (r.Topic == "" || r.Topic == skip.Topic) && r.Partition == skip.Partition && r.Offset == skip.Offset {
 					return fmt.Errorf("derivation %s has paused at the record again: %s", d.Name, pauseState(d))
 				}
 				return a.Output(d, func(w io.Writer) error {

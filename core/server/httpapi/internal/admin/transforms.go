@@ -38,8 +38,12 @@ func conditions(c *wire.Call, known ...string) (ctx context.Context, expected *u
 	if mixed {
 		ctx = broker.AllowMixed(ctx)
 	}
+	loss, lossErr := flag(c, "allow_data_loss")
+	if loss {
+		ctx = broker.AllowDataLoss(ctx)
+	}
 	expected, err = c.Expected()
-	return ctx, expected, cmp.Or(strictErr, mixedErr, err)
+	return ctx, expected, cmp.Or(strictErr, mixedErr, lossErr, err)
 }
 
 func (h Transforms) PutPipeline(c *wire.Call) error {
@@ -159,7 +163,7 @@ func (h Transforms) PutDerivation(c *wire.Call) error {
 	if err := c.Body.Decode(c.Ctx, &spec); err != nil {
 		return err
 	}
-	ctx, expected, err := conditions(c, "strict", "allow_mixed")
+	ctx, expected, err := conditions(c, "strict", "allow_mixed", "allow_data_loss")
 	if err != nil {
 		return err
 	}
@@ -204,6 +208,30 @@ func (h Transforms) AlterDerivation(c *wire.Call) error {
 		return err
 	}
 	return c.Response.Versioned(fasthttp.StatusOK, d.Version, d)
+}
+
+func (h Transforms) StartRebuild(c *wire.Call) error {
+	name := c.Param(0)
+	var spec api.RebuildSpec
+	if err := c.Body.Decode(c.Ctx, &spec); err != nil {
+		return err
+	}
+	expected, err := c.Expected()
+	if err != nil {
+		return err
+	}
+	d, err := broker.Rebuilds{Broker: h.Broker}.Start(c.Ctx, name, spec, expected)
+	if err != nil {
+		return err
+	}
+	return c.Response.Versioned(fasthttp.StatusOK, d.Version, d)
+}
+
+func (h Transforms) CancelRebuild(c *wire.Call) error {
+	if err := (broker.Rebuilds{Broker: h.Broker}).Cancel(c.Ctx, c.Param(0)); err != nil {
+		return err
+	}
+	return c.Response.NoContent()
 }
 
 func (h Transforms) DeleteDerivation(c *wire.Call) error {

@@ -49,3 +49,9 @@ func DerivationOf(origin string) (id uint64, ok bool) {
 	id, err := strconv.ParseUint(number, 10, 64)
 	return id, err == nil
 }
+
+// RebuildOrigin is the name under which a rebuild counts its appends to an output.
+func RebuildOrigin(id uint64) string { return fmt.Sprintf("%s%d/rebuild", originPrefix, id) }
+
+// RebuildFence is the name under which an output keeps the latest attempt of a rebuild.
+func RebuildFence(id uint64) string { return fmt.Sprintf("%s%d/rebuild-attempt", originPrefix, id) }

@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/resource"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/rebuilds"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
 	client "github.com/wasmill/wasmill/sdk/client/go"
@@ -21,6 +23,8 @@ type Execution struct {
 	Options api.DeploymentSwitch
 	Warn    func(text string)
 	Done    func(*Change) // is called after each change
+	// Progress shows how far a rebuild is.
+	Progress io.Writer
 }
 
 // Run stops at the first failure. All changes of the flow are one switch.
@@ -152,6 +156,7 @@ func (e *Execution) switchParts(ctx context.Context, parts []part) error {
 			owners = append(owners, slices.Repeat([]*Change{p.Change}, len(p.requests))...)
 		}
 	}
+	rebuilding := map[*Change]uint64{}
 	if len(owners) > 0 {
 		result, err := e.Lease.Switch(ctx, request)
 		var index int
@@ -165,9 +170,24 @@ func (e *Execution) switchParts(ctx context.Context, parts []part) error {
 		for _, w := range result.Warnings {
 			e.Warn(fmt.Sprintf("%s: %s", owners[min(w.Change, len(owners)-1)].Ref, w.Text))
 		}
+		for _, r := range result.Rebuilds {
+			rebuilding[owners[min(r.Change, len(owners)-1)]] = r.ID
+		}
 	}
 	for _, p := range parts {
-		e.Done(p.Change)
+		if rebuilding[p.Change] == 0 {
+			e.Done(p.Change)
+		}
 	}
-	return nil
+	return e.awaitRebuilds(ctx, rebuilding)
+}
+
+// awaitRebuilds waits for all rebuilds at once, because one that has paused itself keeps those downstream waiting.
+func (e *Execution) awaitRebuilds(ctx context.Context, ids map[*Change]uint64) error {
+	changes := slices.DeleteFunc(slices.Clone(e.Changes), func(c *Change) bool { return ids[c] == 0 })
+	var all []rebuilds.Started
+	for _, c := range changes {
+		all = append(all, rebuilds.Started{Derivation: c.Name, ID: ids[c]})
+	}
+	return rebuilds.Await(ctx, e.Cluster.Client, e.Progress, all, func(i int, _ *client.Derivation) { e.Done(changes[i]) })
 }

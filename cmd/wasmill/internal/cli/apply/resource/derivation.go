@@ -30,8 +30,9 @@ type Derivation struct {
 	Paused        bool    `json:"paused,omitempty"`
 	Stages        Stages  `json:"stages" manifest:"required"`
 
-	version uint64
-	halted  string // why a live derivation has paused itself
+	version    uint64
+	halted     string // why a live derivation has paused itself
+	rebuilding bool
 	// onlyPause means that the definition equals the live one.
 	onlyPause bool
 }
@@ -77,6 +78,7 @@ func listDerivations(ctx context.Context, c *Cluster) (list []Resource, err erro
 			live.Reads = d.Reads
 		}
 		live.Paused, live.version, live.halted = d.Paused && d.PauseReason == "", d.Version, d.PauseReason
+		live.rebuilding = d.Rebuild != nil
 		list = append(list, live)
 	}
 	return list, err
@@ -193,6 +195,9 @@ func (d *Derivation) compare(ctx context.Context, p *Planning, live *Derivation)
 	p.compare("reads", live.Reads, cmp.Or(d.Reads, live.Reads))
 	if err := d.Stages.plan(ctx, p, live.Stages, d.Output); err != nil {
 		return err
+	}
+	if live.rebuilding && len(p.Differences) == 0 { // the rebuild may have other stages, and the run must wait for it
+		p.compare("rebuild", "in progress", "finished")
 	}
 	d.onlyPause = len(p.Differences) == 0
 	p.compare("paused", live.Paused, d.Paused)
