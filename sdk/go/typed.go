@@ -14,11 +14,10 @@ func Each[T any](handle func(fields *T, out *Output)) { Register(Typed(handle)) 
 // A field has the name in its json tag, or else its own name in any case. It can be a boolean, number, string, []byte, Decimal,
 // json.Number, time.Time, struct, slice, map with string keys or pointer, or have methods that marshal it as JSON or text.
 //
-// A missing or null field is the zero value. A struct that the handler leaves unchanged keeps its bytes. One that it changes
-// also gets its missing booleans, numbers and strings, as with encoding/json, except those with omitempty or omitzero. With
-// these options, a change to the zero value removes the field. A pointer set to nil writes null. The tag wasmill takes:
+// A missing or null field is the zero value. As with encoding/json, the output has every boolean, number and string of the struct,
+// also a zero. To leave a field missing or null, use a pointer, omitempty or omitzero. With these options, a change to the zero value
+// removes the field. A pointer set to nil writes null. The tag wasmill takes:
 //
-//	always           write a zero even if the field is null, or if nothing else changes
 //	required         fail a record in which it is missing or null
 //	s, ms, us, ns    the unit of a time.Time that is a number
 //
@@ -48,8 +47,8 @@ type declared struct {
 type Decimal string
 
 // Origin tells the broker which element of an array a struct came from. Embed it in the element's type if the handler
-// reorders or removes elements, or changes all their fields, so that their undeclared members stay with them. A new element
-// has the zero value.
+// changes, reorders or removes elements, so that their undeclared members stay with them. Without it, such a record fails.
+// A new element has the zero value.
 type Origin struct{ id uint64 } //nolint:unused // frames are copied into it by offset
 
 // Record returns the record that the handler was called for. Value is not available in a typed transform.

@@ -45,10 +45,9 @@ func (b *binding) patch(l *layout, value unsafe.Pointer, slot int) {
 			// What is still where it was decoded has been copied with the frame.
 			if offset, n := b.span(at); n != len(data) || n > 0 && (start != uintptr(offset) || offset >= len(b.given)) {
 				b.setRange(at, unsafe.String(unsafe.StringData(data), len(data)*s.unit), len(data))
+			} else if n == 0 && s.kind != stepString && unsafe.StringData(data) != nil {
+				b.setRange(at, "", 0) // unlike nil, an empty slice is written if the field is missing
 			}
-		case s.kind == stepAlways:
-			*b.word(at) = 1
-			b.patch(s.inner, from, at+slotSize)
 		default:
 			b.patchStep(s, from, at)
 		}
@@ -125,20 +124,20 @@ func (s *step) isZero(from unsafe.Pointer) bool {
 	return v.IsZero()
 }
 
-// patchMarshaled keeps the input's text if that stands for the same value.
+// patchMarshaled keeps the input's text if that stands for the same value. A missing field stays missing if it marshals as null.
 func (b *binding) patchMarshaled(s *step, from unsafe.Pointer, at int) {
 	offset, n := b.span(at)
 	now, old := s.marshal(reflect.NewAt(s.typ, from)), b.made[offset:offset+n]
-	if now == string(old) {
+	if now == string(old) || n == 0 && s.kind == stepJSON && now == "null" {
 		return
 	}
-	original := reflect.New(s.typ)
 	if n > 0 {
-		s.unmarshal(original, old)
+		original := reflect.New(s.typ)
+		if s.unmarshal(original, old); now == s.marshal(original) {
+			return
+		}
 	}
-	if now != s.marshal(original) {
-		b.setRange(at, now, len(now))
-	}
+	b.setRange(at, now, len(now))
 }
 
 func (s *step) marshal(pointer reflect.Value) string {
@@ -157,7 +156,7 @@ func (s *step) marshal(pointer reflect.Value) string {
 func (b *binding) patchSlice(l *layout, slice []byte, at int) {
 	elements := unsafe.Pointer(unsafe.SliceData(slice))
 	offset, n := b.span(at)
-	same := n == len(slice)
+	same := n == len(slice) && (n > 0 || slice == nil)
 	for i := 0; same && l.origin >= 0 && i < n; i++ {
 		same = l.originOf(elements, i) == *b.word(offset + i*l.size + l.steps[l.origin].slot)
 	}
@@ -199,6 +198,9 @@ func (b *binding) rearrange(l *layout, elements unsafe.Pointer, count, at int) i
 func (b *binding) patchMap(s *step, m reflect.Value, at int) {
 	stride := slotSize + s.inner.size
 	old, n := b.span(at)
+	if n == 0 && m.IsNil() {
+		return
+	}
 	pairs := make(map[string]int, n)
 	for pair := old; pair < old+n*stride; pair += stride {
 		key, length := b.span(pair)

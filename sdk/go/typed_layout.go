@@ -60,14 +60,13 @@ const (
 	stepMap
 	// These are optional in the declaration:
 	stepPointer
-	stepAlways
 	stepUnlessZero
 )
 
 // options are those of a field's tags.
 type options struct {
-	omit, always, required bool
-	unit                   string
+	omit, required bool
+	unit           string
 }
 
 // field is the place of a type in the struct of a transform.
@@ -153,8 +152,6 @@ func parseTags(sf reflect.StructField, in field) (name string, f field) {
 	for option := range strings.SplitSeq(sf.Tag.Get("wasmill"), ",") {
 		switch option {
 		case "":
-		case "always":
-			f.always = true
 		case "required":
 			f.required = true
 		case "s", "ms", "us", "ns":
@@ -179,8 +176,6 @@ func (l *layout) addValue(t reflect.Type, at int, f field) string {
 	switch {
 	case t.Kind() == reflect.Pointer:
 		s.kind, t = stepPointer, t.Elem()
-	case f.always:
-		s.kind = stepAlways
 	case f.omit || isTime(t):
 		s.kind = stepUnlessZero
 	default:
@@ -241,7 +236,7 @@ func (l *layout) addPresent(t reflect.Type, at int, f field) string {
 	if f.unit != "" && s.inner == nil {
 		rest = `,"unit":"` + f.unit + `"`
 	}
-	if s.kind != stepJSON && s.kind != stepText && (kind <= reflect.Float64 || name == "string") {
+	if s.kind != stepJSON && (kind <= reflect.Float64 || name == "string") {
 		rest += `,"fill":true`
 	}
 	l.add(s, size)

@@ -37,16 +37,15 @@ func expect[T any](t *testing.T, value string, change func(*T), want string) {
 func TestMissingAndZeroFields(t *testing.T) {
 	type fields struct {
 		Plain   int     `json:"plain"`
-		Always  bool    `json:"always" wasmill:"always"`
 		Omitted string  `json:"omitted,omitempty"`
 		Null    *int    `json:"null"`
 		Gone    *string `json:"gone,omitzero"`
 	}
 	nothing := func(*fields) {}
-	expect(t, `{"always":false,"omitted":"","null":null}`, nothing, "kept")
-	expect(t, `{"plain":0}`, nothing, `{"plain":0,"always":false}`)
-	expect(t, `{"plain":1,"omitted":"x","null":2,"gone":"","always":true}`, func(f *fields) { *f = fields{} }, `{"plain":0,"null":null,"always":false}`)
-	expect(t, `{"always":null}`, func(f *fields) { f.Null, f.Omitted = new(int), "x" }, `{"always":false,"plain":0,"omitted":"x","null":0}`)
+	expect(t, `{"plain":0,"omitted":"","null":null}`, nothing, "kept")
+	expect(t, `{"plain":0,"omitted":null}`, nothing, "kept")
+	expect(t, `{"plain":1,"omitted":"x","null":2,"gone":""}`, func(f *fields) { *f = fields{} }, `{"plain":0,"null":null}`)
+	expect(t, `{}`, func(f *fields) { f.Null, f.Omitted = new(int), "x" }, `{"plain":0,"omitted":"x","null":0}`)
 	expect(t, `{"plain":"1"}`, nothing, `field "plain": expected an integer, found a string`)
 	expect(t, `{}`, func(*struct {
 		ID int `wasmill:"required"`
@@ -54,23 +53,54 @@ func TestMissingAndZeroFields(t *testing.T) {
 	}, `field "ID": it is required, but missing`)
 }
 
-func TestChangedStructsGetTheirMissingFields(t *testing.T) {
-	type order struct {
-		Customer struct {
-			Email string
-			Known bool `json:"known"`
-		} `json:"customer"`
-		Items []struct{ Price, Quantity float64 } `json:"items"`
-		Total float64                             `json:"total"`
-		Note  string                              `json:"note,omitempty"`
-		Exact wasmill.Decimal
-		IP    netip.Addr
+type level int
+
+func (l level) MarshalText() ([]byte, error) { return []byte([]string{"low", "high"}[l]), nil }
+
+func (l *level) UnmarshalText(text []byte) error {
+	*l = level(slices.Index([]string{"low", "high"}, string(text)))
+	return nil
+}
+
+// written requires that a zero or empty value is written when it is the only change.
+func written[T any](t *testing.T, zero T, want string) {
+	t.Helper()
+	type fields struct {
+		V T `json:"v"`
 	}
-	mask := func(o *order) { o.Customer.Email = "***" }
-	expect(t, `{"customer":{"email":"a"},"items":[{"price":1}]}`, func(*order) {}, "kept")
-	expect(t, `{"customer":{"email":"a"},"items":[{"price":1}]}`, mask, `{"customer":{"email":"***","known":false},"items":[{"price":1}],"total":0}`)
-	expect(t, `{}`, mask, `{"customer":{"Email":"***","known":false},"total":0}`)
-	expect(t, `{"total":null}`, func(o *order) { o.Note = "x" }, `{"total":null,"note":"x"}`)
+	expect(t, `{"x":1}`, func(f *fields) { f.V = zero }, `{"x":1,"v":`+want+`}`)
+	expect(t, `{"v":null}`, func(f *fields) { f.V = zero }, `{"v":`+want+`}`)
+	expect(t, `{"v":`+want+`}`, func(f *fields) { f.V = zero }, "kept")
+	expect(t, `{"in":[{"x":1}]}`, func(f *struct{ In []tracked[T] }) { f.In[0].V = zero }, `{"in":[{"x":1,"v":`+want+`}]}`)
+}
+
+type tracked[T any] struct {
+	wasmill.Origin
+	V T `json:"v"`
+}
+
+func TestZeroIsWrittenAsTheOnlyChange(t *testing.T) {
+	written(t, 0.0, `0`)
+	written(t, int8(0), `0`)
+	written(t, false, `false`)
+	written(t, "", `""`)
+	written(t, level(0), `"low"`)
+	written(t, big.Int{}, `0`)
+	written(t, struct{ Count int }{}, `{"Count":0}`)
+	written(t, []int{}, `[]`)
+	written(t, []string{}, `[]`)
+	written(t, []byte{}, `""`)
+	written(t, map[string]int{}, `{}`)
+	expect(t, `{"list":null}`, func(*struct {
+		List, Flat []int
+		Names      []string
+		Map        map[string]int
+		Data       []byte
+		Exact      wasmill.Decimal
+		Raw        json.RawMessage
+		At         time.Time
+	}) {
+	}, "kept")
 }
 
 func TestTimesDecimalsAndMarshalers(t *testing.T) {
@@ -93,12 +123,12 @@ func TestTimesDecimalsAndMarshalers(t *testing.T) {
 		if !f.At.IsZero() {
 			t.Error(f.At)
 		}
-	}, "kept")
+	}, `{"IP":""}`)
 	expect(t, value, func(f *fields) {
 		f.At, f.Ms, f.Price, f.Raw, f.IP = f.At.UTC(), f.Ms.Add(time.Second), "1.20", nil, f.IP.Next()
 		f.Big.Neg(f.Big)
 	}, `{"at":"2024-03-01T08:00:00.5Z","ms":1000,"price":"1.20","count":1e2,"raw":null,"big":-123456789012345678901234567890,"ip":"::2"}`)
-	expect(t, `{}`, func(f *fields) { f.Ms = time.Unix(0, 0) }, `{"ms":0}`)
+	expect(t, `{}`, func(f *fields) { f.Ms = time.Unix(0, 0) }, `{"ms":0,"IP":""}`)
 	expect(t, `{"ip":"x"}`, func(*fields) {}, `field "IP": ParseAddr`)
 }
 
@@ -109,39 +139,69 @@ func TestElementsKeepTheirUndeclaredMembers(t *testing.T) {
 		N float64 `json:"n"`
 		Q int     `json:"q,omitempty"`
 	}
-	type tracked struct{ Items, Moved []item }
-	expect(t, value, func(f *tracked) { f.Items, f.Moved = []item{f.Items[1], f.Items[0], {N: 4}}, f.Items[2:] },
+	type lists struct{ Items, Moved []item }
+	expect(t, value, func(f *lists) { f.Items, f.Moved = []item{f.Items[1], f.Items[0], {N: 4}}, f.Items[2:] },
 		`{"items":[{"n":1.0,"sku":"a","q":0},{"n":2,"sku":"b"},{"n":4}],"Moved":[{"n":3,"sku":"c"}]}`)
 
 	type plain struct{ Items []struct{ N float64 } }
-	expect(t, value, func(f *plain) { f.Items[2].N++ }, strings.Replace(value, "3", "4", 1))
-	expect(t, value, func(f *plain) { slices.Reverse(f.Items) }, "without their origin")
-	expect(t, value, func(f *plain) { f.Items = f.Items[1:] }, "without their origin")
-	expect(t, value, func(f *plain) {
-		slices.Reverse(f.Items)
-		for i := range f.Items {
-			f.Items[i].N *= 10
-		}
-	}, "without their origin")
-	expect(t, value, func(f *plain) { clear(f.Items) }, `{"items":[{"n":0,"sku":"b"},{"n":0,"sku":"a","q":0},{"n":0,"sku":"c"}]}`)
+	expect(t, value, func(f *plain) { f.Items = append(f.Items, f.Items[0]) }, strings.Replace(value, "]", `,{"N":2}]`, 1))
+	expect(t, value, func(f *plain) { f.Items = nil }, `{"items":[]}`)
+	expect(t, value, func(f *plain) { f.Items[2].N++ }, "add an Origin")
+	expect(t, value, func(f *plain) { slices.Reverse(f.Items) }, "add an Origin")
+	expect(t, value, func(f *plain) { f.Items = f.Items[:2] }, "add an Origin")
+	expect(t, `{"items":[{"n":1},{"n":2.0}]}`, func(f *plain) { f.Items = f.Items[1:] }, `{"items":[{"n":2}]}`)
+
+	type nested struct{ Rows [][]item }
+	expect(t, `{"rows":[[{"n":1,"sku":"a"}],[{"n":1,"sku":"b"}]]}`, func(f *nested) { slices.Reverse(f.Rows) },
+		`{"rows":[[{"n":1,"sku":"b"}],[{"n":1,"sku":"a"}]]}`)
 }
 
-func TestElementsChangeInPlace(t *testing.T) {
-	type fields struct {
-		Orders []struct {
-			Items []struct{ Price, Quantity float64 }
-		}
+// TestUndeclaredMembersAreNeverMisplaced shuffles, changes and removes elements that have much in common.
+func TestUndeclaredMembersAreNeverMisplaced(t *testing.T) {
+	type item struct {
+		Price, Quantity int
+		Tags            map[string]string
 	}
-	const value = `{"orders":[{"id":1,"items":[{"price":1,"quantity":1,"sku":"a"},{"price":2,"quantity":1}]},{"id":2,"items":[{"price":3,"quantity":2}]}]}`
-	raise := func(f *fields) {
-		for _, order := range f.Orders {
-			for i := range order.Items {
-				order.Items[i].Price += 0.5
-			}
-		}
+	type withOrigin struct {
+		wasmill.Origin
+		item
 	}
-	expect(t, value, raise, strings.ReplaceAll(value, `,"quantity"`, `.5,"quantity"`))
-	expect(t, value, func(f *fields) { raise(f); slices.Reverse(f.Orders) }, "without their origin")
+	type whole struct {
+		SKU int
+		item
+	}
+	r := rand.New(rand.NewPCG(3, 4))
+	for range 300 {
+		given := make([]whole, 2+r.IntN(3))
+		for i := range given {
+			given[i] = whole{i, item{i + 1, r.IntN(2), map[string]string{"a": "", "b": "x"}}}
+		}
+		order, factor := r.Perm(len(given))[r.IntN(2):], []int{1, 10}[r.IntN(2)]
+		var changed []whole
+		for _, from := range order {
+			changed = append(changed, given[from])
+			changed[len(changed)-1].Price *= factor
+		}
+		value, _ := json.Marshal(map[string]any{"items": given})
+		want, _ := json.Marshal(map[string]any{"items": changed})
+		expect(t, string(value), func(f *struct{ Items []withOrigin }) {
+			f.Items = pickAll(f.Items, order, func(e *withOrigin) { e.Price *= factor })
+		}, string(want))
+		if string(want) != string(value) {
+			want = []byte("add an Origin")
+		}
+		expect(t, string(value), func(f *struct{ Items []item }) {
+			f.Items = pickAll(f.Items, order, func(e *item) { e.Price *= factor })
+		}, string(want))
+	}
+}
+
+func pickAll[T any](all []T, order []int, change func(*T)) (picked []T) {
+	for i, from := range order {
+		picked = append(picked, all[from])
+		change(&picked[i])
+	}
+	return picked
 }
 
 func TestMovedNumbersKeepTheirDigits(t *testing.T) {

@@ -21,10 +21,12 @@ func changedOrder(pairs ...string) string { return strings.NewReplacer(pairs...)
 
 func anyIs(value string) string { return changedOrder(`"any":0`, `"any":`+value) }
 
+const undeclaredSSN = `error: the field "user.ssn" is not declared; add it to paths`
+
 var eachCalls = []call{
 	{`out.keep()`, order},
 	{``, "dropped"},
-	{`out.keepValue(JSON.stringify(o))`, `{"id":1234567890123456789,"user":{"mail":"é@x"},"items":[{"n":2.5},{"n":1}],"any":0}`},
+	{`out.keepValue({id: o.id, mail: o.user.mail})`, `{"id":1234567890123456789,"mail":"é@x"}`},
 	{`o.user.mail = "***"; out.keep()`, changedOrder(`é\u0040x`, `***`)},
 	{`o.user.mail = "***"; out.keepValue(o)`, changedOrder(`é\u0040x`, `***`)},
 	{`out.emit({value: {...o, any: 1}}); out.emit({key: "k"})`, anyIs("1") + " " + order},
@@ -34,7 +36,7 @@ var eachCalls = []call{
 	{`o.items.reverse(); out.keep()`, changedOrder(`"A","n":2.50`, `"B","n":1`, `"B","n":1`, `"A","n":2.50`)},
 	{`o.items = o.items.slice(1).map((i) => ({...i, n: 3})); out.keep()`, changedOrder(`{"sku":"A","n":2.50},`, ``, `"n":1`, `"n":3`)},
 	{`earlier = o.items[0]; out.keep()`, order},
-	{`o.any = earlier; out.keep()`, anyIs(`{"n":2.5}`)}, // not the members of this record's item
+	{`o.any = earlier ?? 1; out.keep()`, anyIs("1")}, // it fails without the item's other members, and is retried on a new instance
 	{`o.any = [o.id, BigInt(o.id) + 1n, 2 ** 40, 0.1 + 0.2, 6 / 0.5, -0, 1e21]; out.keep()`,
 		anyIs(`[1234567890123456789,1234567890123456790,1099511627776,0.30000000000000004,12,0,1e+21]`)},
 	{`o.any = ["", "12345678", "1234567é", "\"\n😀", "😀"[0], "ab".repeat(400) + "c".repeat(800)]; out.keep()`,
@@ -51,6 +53,28 @@ var eachCalls = []call{
 	{`o.any = {toJSON() { throw new Error("no") }}; out.keep()`, "error: Error: no at toJSON"},
 	{`o.any = 0 / 0; out.keep()`, `error: "any"`},
 	{`o.user.nmae = 1; out.keep()`, `error: "user.nmae"`},
+	{`delete o.user.ssn; out.keep()`, undeclaredSSN},
+	{`try { delete o.user.ssn } catch {} out.keep()`, undeclaredSSN},
+	{`Reflect.deleteProperty(o.user, "ssn"); out.keep()`, undeclaredSSN},
+	{`o.user.ssn = undefined; out.keep()`, undeclaredSSN},
+	{`o.user = {...o.user, ssn: undefined}; out.keep()`, undeclaredSSN},
+	{`o.user = {...o.user, ssn: 1}; delete o.user.ssn; out.keep()`, undeclaredSSN},
+	{`const {ssn, ...rest} = o.user; o.user = rest; out.keep()`, undeclaredSSN},
+	{`if (!o.user?.ssn) out.keep()`, undeclaredSSN},
+	{`if (!("ssn" in o.user)) out.keep()`, undeclaredSSN},
+	{`if (!Object.hasOwn(o.user, "ssn")) out.keep()`, undeclaredSSN},
+	{`delete o.items[1].sku; out.keep()`, `error: the field "items.sku" is not declared`},
+	{`delete o.secret; out.keep()`, `error: the field "secret" is not declared`},
+	{`for (const k in o.user) delete o.user[k]; out.keep()`, `error: "user" has only its declared fields`},
+	{`Object.keys(o); out.keep()`, `error: the value has only its declared fields`},
+	{`out.keepValue(JSON.stringify(o))`, `error: the value has only its declared fields`},
+	{`out.emit({value: {items: o.items}})`, `error: "items" has only its declared fields`},
+	{`o.any = {...o.user, ...o.items[0]}; out.keep()`, `error: "items" has only its declared fields`},
+	{`console.log(o, [o.user]); out.keep()`, order},
+	{`return Promise.resolve(o).then((v) => { if (v.hasOwnProperty("id") && String(v)) out.keep() })`, order},
+	{`if (o["a.b"] === undefined && !("c" in o)) { delete o.c; o.c = {d: 1}; out.keep() }`, anyIs(`0,"c":{"d":1}`)},
+	{`o.any = o.items.map((i) => ({...i, twice: 2 * i.n}))[0].twice; out.keep()`, anyIs("5")},
+	{`o.any = o.items[0]; out.keep()`, anyIs(`{"sku":"A","n":2.50}`)},
 	{`r.json()`, "error: each gets only the declared fields"},
 	{`r.value`, "error: each gets only the declared fields"},
 	{`r.valueBytes`, "error: each gets only the declared fields"},
@@ -58,7 +82,7 @@ var eachCalls = []call{
 }
 
 func TestEach(t *testing.T) {
-	script := `export const paths = ["id", "user.mail", "items.n", "any"]; let earlier; const calls = [`
+	script := `export const paths = ["id", "user.mail", "items.n: number", "any", "any.x", "a\\.b", "c.d"]; let earlier; const calls = [`
 	for _, c := range eachCalls {
 		script += "(o, out, r) => { " + c.body + " },\n"
 	}
@@ -113,21 +137,22 @@ func TestEachRoutesAndPassesTombstones(t *testing.T) {
 	}
 }
 
-// vectorScript requires the content in the key's first element, and replaces it with the second.
+// vectorScript requires the content in the key's first element, and replaces it with the second. It cannot list the members of
+// an object that is not declared whole.
 const vectorScript = `
-	const sorted = (value) => JSON.stringify(value, (_, v) =>
-		v?.constructor === Object ? Object.fromEntries(Object.entries(v).sort()) : v);
-	function assign(old, now, copies) {
+	const has = (value, want) => typeof want !== "object" || want === null ? JSON.stringify(value) === JSON.stringify(want) :
+		(!Array.isArray(want) || value.length === want.length) && Object.keys(want).every((name) => has(value[name], want[name]));
+	function assign(old, was, now, copies) {
 		if (typeof now !== "object" || now === null || old?.constructor !== now.constructor) return now;
-		if (Array.isArray(now)) return now.map((element, i) => assign(old[i], element));
-		for (const name in old) if (!(name in now)) delete old[name];
-		for (const name in now) old[name] = copies ? now[name] : assign(old[name], now[name]);
+		if (Array.isArray(now)) return now.map((element, i) => assign(old[i], was[i], element));
+		for (const name in was) if (!(name in now)) delete old[name];
+		for (const name in now) old[name] = copies ? now[name] : assign(old[name], was[name], now[name]);
 		return old;
 	}
 	export function each(o, out, r) {
 		const [decoded, changed, copies] = JSON.parse(r.key);
-		if (sorted(o) !== sorted(decoded)) throw new Error("decoded " + sorted(o));
-		assign(o, changed, copies);
+		if (!has(o, decoded)) throw new Error("another value was decoded");
+		assign(o, decoded, changed, copies);
 		out.keep();
 	}`
 

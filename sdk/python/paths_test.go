@@ -10,11 +10,13 @@ import (
 )
 
 func TestDeclaredFields(t *testing.T) {
-	g := load(t, `import decimal, wasmill
-@wasmill.paths("id: integer?", "user.name", "items.n", "any")
+	g := load(t, `import copy, decimal, json, wasmill
+@wasmill.paths("id: integer?", "user.name", "items.n", "any.x", "any", "a\\.b")
 def transform(v, out, record): exec(record.key)
 `, nil)
 	const items = `{"items":[{"n":1,"x":"a"},{"n":2,"x":"b"},{"n":3,"x":"c"}]}`
+	const user, undeclared = `{"user":{"ssn":"1"}}`, `rejected: the field "user.ssn" is not declared; add it to wasmill.paths`
+	const twins = `{"items":[{"n":1,"x":"a"},{"n":1,"x":"b"}]}`
 	for _, c := range []struct{ code, value, want string }{
 		{`out.keep()`, `{ "id": 1, "any": [1.50, 1e2, 12345678901234567890123, 0.12345678901234567890123] }`, "unchanged"},
 		{`v["id"] += 1; out.keep()`, `{"z":1.50,"id":9007199254740992}`, `{"z":1.50,"id":9007199254740993}`},
@@ -22,10 +24,34 @@ def transform(v, out, record): exec(record.key)
 		{`del v["id"]; v["user"] = {"name": None}; out.keep()`, `{"id":1,"z":0}`, `{"z":0,"user":{"name":null}}`},
 		{`v["any"] = (True, 2**64, decimal.Decimal("0.10"), {1: 0.5}); out.keep()`, `{}`, `{"any":[true,18446744073709551616,0.10,{"1":0.5}]}`},
 		{`v["items"] = [i for i in v["items"] if i["n"] != 2][::-1]; out.keep()`, items, `{"items":[{"n":3,"x":"c"},{"n":1,"x":"a"}]}`},
-		{`v["items"] = [{**i, "n": 2 * i["n"]} for i in v["items"]][::-1]; out.keep()`, items, "rejected: a new object cannot replace it"},
+		{`v["items"] = [{**i, "n": 2 * i["n"]} for i in v["items"]][::-1]; out.keep()`, items, `rejected: "items" has only its declared`},
+		{`v["items"] = [i | {"n": 2 * i["n"]} for i in v["items"]][:0:-1]; out.keep()`, items, `{"items":[{"n":6,"x":"c"},{"n":4,"x":"b"}]}`},
+		{`v["items"] = copy.deepcopy(v)["items"][2:] + [v["items"][0].copy()]; out.keep()`, items, `{"items":[{"n":3,"x":"c"},{"n":1,"x":"a"}]}`},
+		{`v["items"].remove(v["items"][1]); out.keep()`, items, `{"items":[{"n":1,"x":"a"},{"n":3,"x":"c"}]}`},
+		{`v["items"].remove(v["items"][1]); out.keep()`, twins, `rejected: "items" has only its declared`},
+		{`globals()["earlier"] = v["items"][0]; print(v); out.keep()`, items, "unchanged"},
+		{`v["any"] = globals().get("earlier", 1); out.keep()`, `{}`, `{"any":1}`}, // it fails, and is retried on a new instance
+		{`del v["user"]["ssn"]; out.keep()`, user, undeclared},
+		{`v["user"].pop("ssn", None); out.keep()`, user, undeclared},
+		{"try: del v['user']['ssn']\nexcept Exception: out.keep()", user, undeclared},
+		{`v["user"]["ssn"]`, user, undeclared},
+		{`v["user"].get("ssn") or out.keep()`, user, undeclared},
+		{`v["user"].setdefault("ssn"); out.keep_value("")`, user, undeclared},
+		{`"ssn" in v["user"] or out.keep()`, user, undeclared},
+		{`v.pop("z", None); out.keep()`, user, `rejected: the field "z" is not declared`},
+		{`v["user"].clear(); out.keep()`, user, `rejected: "user" has only its declared`},
+		{`for k in v["user"]: pass`, user, `rejected: "user" has only its declared`},
+		{`len(v["user"])`, user, `rejected: "user" has only its declared`},
+		{`out.keep_value({"u": v["user"]})`, user, `rejected: "user" has only its declared`},
+		{`out.keep_value(json.dumps(v["user"]))`, user, `rejected: "user" has only its declared`},
+		{`out.keep_value(dict(v))`, user, "rejected: the value has only its declared"},
+		{`v["any"] = [bool(v["user"]), v.get("a.b", 1), v.pop("id", 2), "name" in v["user"], isinstance(v, dict)]; out.keep()`, user,
+			`{"user":{"ssn":"1"},"any":[true,1,2,false,true]}`},
+		{`v["any"] = [bool(v["user"]), v["user"] == {}, list(v["any"])]; out.keep()`, `{"user":{},"any":{"y":1}}`, `{"user":{},"any":[false,true,["y"]]}`},
+		{`v["id"]`, user, "rejected: KeyError"},
 		{`v["user"] = {}; out.keep()`, `{"user":{"ssn":"1"}}`, "rejected: a new object cannot replace it"},
 		{`v["items"].insert(0, {"n": 0}); out.keep()`, `{"items":[{"n":1,"x":"a"}]}`, `{"items":[{"n":0},{"n":1,"x":"a"}]}`},
-		{`v["id"] = 2; out.route("a", 0); v["id"] = 3; out.emit(topic="b", key="k"); out.keep_value(dict(v))`, `{"id":1,"z":0}`,
+		{`v["id"] = 2; out.route("a", 0); v["id"] = 3; out.emit(topic="b", key="k"); out.keep_value({"id": v["id"]})`, `{"id":1,"z":0}`,
 			`{"id":3} | a/0: {"id":2,"z":0} | b/-1: {"id":3,"z":0}`},
 		{`out.keep()`, `{"id":"1"}`, `rejected: id`},
 		{`v["z"] = 1; out.keep()`, `{}`, `rejected: z`},

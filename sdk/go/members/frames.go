@@ -28,6 +28,7 @@ type place struct {
 	at            int32 // in the frame; not set for the members of a typed object
 	node          int16
 	hides         bool // undeclared members lie within it
+	lacks         bool // it, or a field within it, fills and is missing or null
 }
 
 // source is a text that Frames has read.

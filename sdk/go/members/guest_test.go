@@ -161,7 +161,9 @@ type typedFrame []byte
 func (b *typedFrame) reserve(at, count, size int) int {
 	from := len(*b)
 	*b = extend(*b, count*size)
-	le.PutUint64((*b)[at:], uint64(from)|uint64(count)<<32)
+	if count > 0 {
+		le.PutUint64((*b)[at:], uint64(from)|uint64(count)<<32)
+	}
 	return from
 }
 

@@ -59,7 +59,8 @@ type node struct {
 	name                           string
 	kind                           kind
 	fold, required, optional, omit bool
-	fill                           bool    // it is added to an object that changes, even if it is zero
+	fill                           bool    // it is written if it is missing or null, even from a zero slot
+	fills                          int     // the number of such fields
 	requires                       bool    // a field is required
 	flat                           bool    // the slot has no range
 	index                          int16   // in Plan.nodes; also the id of a name
@@ -189,6 +190,9 @@ func (p *Plan) addFields(n *node, fields []declared, depth int) error {
 		}
 		f.offset, n.size = n.size, n.size+f.size
 		n.flat, n.requires = n.flat && f.flat, n.requires || f.required
+		if f.fill {
+			n.fills, n.fill = n.fills+1, !n.optional
+		}
 		n.add(f)
 	}
 	if n.size == 0 {
@@ -258,6 +262,14 @@ func (n *node) stride() int {
 	return n.of.size
 }
 
+// innermost returns n, or the elements at the bottom of its nested arrays.
+func (n *node) innermost() *node {
+	for n.kind == kindArray {
+		n = n.of
+	}
+	return n
+}
+
 // fieldError is the fault of a declared field, or of one of its elements.
 type fieldError struct {
 	path, indexes string
@@ -281,6 +293,8 @@ func (n *node) errorf(format string, args ...any) error {
 type Key struct {
 	Name string
 	Fold bool // it matches in any ASCII case
+	// Required means that an object without the member fails its record.
+	Required bool
 }
 
 func (k Key) String() string { return k.Name }
@@ -294,14 +308,11 @@ func (k Key) Matches(name string) bool {
 func (p *Plan) Paths() [][]Key { return p.root.appendPaths(nil, nil) }
 
 func (n *node) appendPaths(paths [][]Key, keys []Key) [][]Key {
-	for n.kind == kindArray {
-		n = n.of
-	}
-	if len(n.fields) == 0 && len(keys) > 0 {
+	if n = n.innermost(); len(n.fields) == 0 && len(keys) > 0 {
 		return append(paths, slices.Clone(keys))
 	}
 	for _, f := range n.fields {
-		paths = f.appendPaths(paths, append(keys, Key{f.name, f.fold}))
+		paths = f.appendPaths(paths, append(keys, Key{f.name, f.fold, f.required}))
 	}
 	return paths
 }

@@ -79,11 +79,10 @@ func (r *reader) leave(p, to int) int {
 // origin identifies a place in frames.
 func (r *reader) origin(p int) uint32 { return uint32(p - r.first + 1) }
 
-// inherit notes that place p hides what its child does.
+// inherit notes that place p hides and lacks what its child does.
 func (r *reader) inherit(p, child int) {
-	if r.places[child].hides {
-		r.places[p].hides = true
-	}
+	outer, inner := &r.places[p], &r.places[child]
+	outer.hides, outer.lacks = outer.hides || inner.hides, outer.lacks || inner.lacks
 }
 
 // firstItem returns the position of the first member or element of the object or array at i, or that after it and false.

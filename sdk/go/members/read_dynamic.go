@@ -19,6 +19,9 @@ const (
 	tagObject
 )
 
+// originHides is set in the origin of an object that has undeclared members of its own.
+const originHides = 1 << 31
+
 // dynamic appends the value at i to the frame. n is the last key of a path on the way to it.
 func (r *reader) dynamic(n *node, key, i, depth int) int {
 	p, b, tag := r.enter(n, key, i), r.text, len(r.frames)
@@ -134,6 +137,7 @@ func (r *reader) dynamicObject(n *node, p, i, depth int) int {
 			from = r.checkText(n, name, from)
 		} else if f = n.field(name, &hint); f == nil {
 			i, r.places[p].hides = value(r.text, from, depth), true
+			r.frames[counter-1] |= originHides >> 24
 			continue
 		} else if id = f.index; !r.mark(f, object) {
 			return invalid

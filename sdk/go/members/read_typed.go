@@ -17,6 +17,7 @@ func (r *reader) typed(n *node, key, i, slot, depth int) int {
 		if i = word(r.text, i, "null"); n.required && i != invalid {
 			return r.fail(n.errorf("it is required, but null"))
 		}
+		r.places[p].lacks = n.fill
 		return r.leave(p, i)
 	}
 	if n.optional {
@@ -54,7 +55,7 @@ func (r *reader) object(n *node, p, i, slot, depth int) int {
 	if at(b, i) != '{' {
 		return r.mismatch(n, i, "an object")
 	}
-	object, hint, hides := r.marks.newObject(), 0, false
+	object, hint, filled, hides, lacks := r.marks.newObject(), 0, 0, false, false
 	i, more := firstItem(b, i, '}')
 	for more {
 		name, from := r.key(i)
@@ -66,11 +67,14 @@ func (r *reader) object(n *node, p, i, slot, depth int) int {
 		default:
 			child := len(r.places)
 			i = r.typed(f, i, from, slot+f.offset, depth)
-			hides = hides || r.places[child].hides
+			hides, lacks = hides || r.places[child].hides, lacks || r.places[child].lacks
+			if f.fill {
+				filled++
+			}
 		}
 		i, more = nextItem(b, i, '}')
 	}
-	r.places[p].hides = hides
+	r.places[p].hides, r.places[p].lacks = hides, lacks || filled < n.fills
 	return r.checkRequired(n, object, i)
 }
 

@@ -79,7 +79,7 @@ func (v *vector) run(t *testing.T) (string, error) {
 	if f.plan.root.kind == kindDynamic {
 		given, _ = decodeDynamic(frame, true)
 	}
-	if text, same, err := f.Write(0, f.encode(inPlace(parse(t, v.Decoded), given)), 1<<20); !same || err != nil {
+	if text, same, err := f.Write(0, f.encode(inPlace(parse(t, v.Decoded), given)), 1<<20); same == f.places[0].lacks || err != nil {
 		t.Errorf("the unchanged fields give %s, %v", text, err)
 	}
 	if v.Copies {

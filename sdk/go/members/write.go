@@ -37,10 +37,8 @@ type writer struct {
 	err    error
 
 	name    []byte
-	items   []item   // a stack
-	entries []entry  // a stack
-	sums    []uint64 // by node; see compareElements
-	columns []column // the same
+	items   []item  // a stack
+	entries []entry // a stack
 	numbers numbers
 }
 
@@ -48,7 +46,7 @@ func (w *writer) reset() {
 	const itemBytes, entryBytes = 8, 40
 	clear(w.entries[:cap(w.entries)])
 	*w = writer{
-		out: emptied(w.out, 1), name: emptied(w.name, 1), sums: w.sums, columns: w.columns,
+		out: emptied(w.out, 1), name: emptied(w.name, 1),
 		items: emptied(w.items, itemBytes), entries: emptied(w.entries, entryBytes),
 	}
 }

@@ -28,7 +28,7 @@ func (w *writer) validate(i, depth int) int {
 		return min(scalarEnd(w.made, i), invalid)
 	}
 	count, items := itemsOf(w.made, i)
-	if count > maxPlaces || count > 0 && depth >= maxDepth || tag == tagObject && int(le.Uint32(w.made[i+1:])) > len(w.places) {
+	if count > maxPlaces || count > 0 && depth >= maxDepth || tag == tagObject && int(w.originNumber(i)) > len(w.places) {
 		return invalid
 	}
 	for i = items; count > 0 && i <= len(w.made); count-- {
@@ -86,12 +86,17 @@ func skip(frame []byte, i int) int {
 	return i
 }
 
+// originNumber returns 0 for a new object, and otherwise its place plus one.
+func (w *writer) originNumber(made int) int32 {
+	return int32(le.Uint32(w.made[made+1:]) &^ originHides)
+}
+
 // originAt returns item.from for the value at an offset of the module's frame.
 func (w *writer) originAt(made int) int32 {
-	if w.made[made] != tagObject || le.Uint32(w.made[made+1:]) == 0 {
+	if w.made[made] != tagObject || w.originNumber(made) == 0 {
 		return isUnknown
 	}
-	p := int32(le.Uint32(w.made[made+1:]) - 1)
+	p := w.originNumber(made) - 1
 	if w.text[w.places[p].from] != '{' {
 		w.fail(errFrame)
 		return isUnknown
@@ -272,5 +277,35 @@ func (d *dynamicWriter) changeElement(_ *node, p int32, at int) {
 
 func (d *dynamicWriter) freshElement(n *node, at int) { (*writer)(d).freshValue(n, at) }
 
-// moved need not guess, because changeValue refuses a new object where its position would matter.
-func (d *dynamicWriter) moved(*node, int32, []item) bool { return false }
+// identify goes by position if no known element has moved. changeValue then refuses a new object where its position would matter.
+// Otherwise the unknown elements are new, which must not lose undeclared members.
+func (d *dynamicWriter) identify(n *node, p int32, items []item) {
+	w := (*writer)(d)
+	anchored, child, end := true, p+1, w.places[p].next
+	for _, it := range items {
+		anchored = anchored && (it.from < 0 || it.from == child && child < end)
+		if child < end {
+			child = w.places[child].next
+		}
+	}
+	if hides := w.places[p].hides; anchored && (!hides || child == end) {
+		w.identifyByPosition(p, items)
+	} else if hides && w.losesMembers(p, items) {
+		w.fail(n.errorf("its elements have undeclared members, and the module replaced elements without their origin; " +
+			"keep the element objects, or declare the whole array"))
+	}
+}
+
+// losesMembers reports whether the array in place p has an element with undeclared members that no item comes from.
+func (w *writer) losesMembers(p int32, items []item) bool {
+	claimed := make(map[int32]bool)
+	for _, it := range items {
+		claimed[it.from] = true
+	}
+	for child := p + 1; child < w.places[p].next; child = w.places[child].next {
+		if w.places[child].hides && !claimed[child] {
+			return true
+		}
+	}
+	return false
+}

@@ -1,6 +1,9 @@
 package members
 
-import "hash/maphash"
+import (
+	"hash/maphash"
+	"slices"
+)
 
 // item is an element of an array in the module's frame.
 type item struct {
@@ -18,8 +21,8 @@ type arrayWriter interface {
 	// changeElement applies the element at an offset of the module's frame to place p.
 	changeElement(n *node, p int32, at int)
 	freshElement(n *node, at int)
-	// moved reports whether the first elements cannot be taken for those of the array in place p.
-	moved(n *node, p int32, items []item) bool
+	// identify matches the unknown items with elements of the array in place p, or leaves them as new ones.
+	identify(n *node, p int32, items []item)
 }
 
 // writeItems changes the array in place p to w.items from an index on, which it pops. n describes the elements.
@@ -29,8 +32,8 @@ func (w *writer) writeItems(a arrayWriter, n *node, p int32, first int) {
 	for ; same < len(items) && child < end && items[same].from == child; child = w.places[child].next {
 		same++
 	}
-	if same < len(items) {
-		w.identify(a, n, p, items)
+	if slices.ContainsFunc(items[same:], func(it item) bool { return it.from == isUnknown }) {
+		a.identify(n, p, items)
 		for ; same < len(items) && child < end && items[same].from == child; child = w.places[child].next {
 			same++
 		}
@@ -69,107 +72,54 @@ func (w *writer) writeItems(a arrayWriter, n *node, p int32, first int) {
 	}
 }
 
-// identify matches the unknown elements with those of the array in place p by position, unless they have moved. They are then
-// new, which must not lose undeclared members.
-func (w *writer) identify(a arrayWriter, n *node, p int32, items []item) {
-	unknown, anchored, child, end := false, true, p+1, w.places[p].next
-	for _, it := range items {
-		unknown = unknown || it.from == isUnknown
-		anchored = anchored && (it.from < 0 || it.from == child && child < end)
-		if child < end {
-			child = w.places[child].next
-		}
-	}
-	if !unknown {
-		return
-	}
-	// A typed object cannot be compared with another one: its zeros could stand for missing members.
-	careful := w.places[p].hides || n.kind == kindObject
-	if anchored && (!careful || child == end && !a.moved(n, p, items)) {
-		for k, child := 0, p+1; k < len(items) && child < end; k, child = k+1, w.places[child].next {
-			items[k].from = child
-		}
-	} else if w.places[p].hides && w.losesMembers(p, items) {
-		w.fail(n.errorf("its elements have undeclared members, and the module reordered, removed or wholly changed elements " +
-			"without their origin; add an Origin to the element's type, or in a script keep the element objects or declare the whole array"))
+func (w *writer) identifyByPosition(p int32, items []item) {
+	for k, child := 0, p+1; k < len(items) && child < w.places[p].next; k, child = k+1, w.places[child].next {
+		items[k].from = child
 	}
 }
 
-// column sums up how one innermost field differs between the input's elements and the module's.
-type column struct {
-	total    uint64 // 0 if the elements have the same values in any order
-	weighted uint64 // 0 if each element has the same value
+// identify goes by position, and therefore refuses any change of an element with undeclared members. No comparison of values can
+// tell a change in place from a move with other changes.
+func (t *typedWriter) identify(n *node, p int32, items []item) {
+	w := (*writer)(t)
+	if w.places[p].hides && n.innermost().origin < 0 {
+		for k, child := 0, p+1; child < w.places[p].next && w.ok(); k, child = k+1, w.places[child].next {
+			at := &w.places[child]
+			if at.hides && (k >= len(items) || w.digest(n, w.made, int(items[k].at)) != w.digest(n, w.frame, int(at.at))) {
+				w.fail(n.errorf("its elements have undeclared members, and the module changed, moved or removed elements " +
+					"without their origin; add an Origin to the element's type"))
+			}
+		}
+	}
+	w.identifyByPosition(p, items)
 }
 
-// moved is true if the first elements differ although elements were added, or if the values of one of their fields other
-// than a boolean were reordered. Undeclared members also need a field that every element has kept, since a sort that changes
-// all fields looks like a change in place. That does not matter if the changed elements have become equal.
-func (t *typedWriter) moved(n *node, p int32, items []item) bool {
-	if len(items) == 1 {
-		return false
+// digest stands for the content of a slot. It ignores where ranges lie, and the order of the keys of a map.
+func (w *writer) digest(n *node, frame []byte, at int) (sum uint64) {
+	if n.optional && le.Uint64(frame[at:]) == 0 {
+		return 0
 	}
-	columns, count, varied := t.compareElements(n, p, items)
-	kept := false
-	for i, c := range columns {
-		f := t.plan.nodes[int(n.index)+i]
-		if c.weighted != 0 && (count < len(items) || c.total == 0 && f.kind != kindBool) {
-			return true
+	switch at += n.body(); {
+	case n.kind == kindObject:
+		if n.origin >= 0 {
+			sum = le.Uint64(frame[at+n.origin:])
 		}
-		kept = kept || c.weighted == 0 && f.kind != kindObject && f.of == nil
-	}
-	return varied && !kept && t.places[p].hides
-}
-
-// compareElements compares the count elements of the array in place p with the first items. It returns a column for n and
-// for each node within it, and whether the changed items differ from each other.
-func (t *typedWriter) compareElements(n *node, p int32, items []item) (columns []column, count int, varied bool) {
-	w, last := (*writer)(t), n
-	for last.of != nil || len(last.fields) > 0 {
-		if last.of != nil {
-			last = last.of
-		} else {
-			last = last.fields[len(last.fields)-1]
+		for _, f := range n.fields {
+			sum = mix(sum) + w.digest(f, frame, at+f.offset)
 		}
-	}
-	if len(w.sums) <= int(last.index) {
-		w.sums, w.columns = make([]uint64, len(w.plan.nodes)), make([]column, len(w.plan.nodes))
-	}
-	row, columns := w.sums[n.index:last.index+1], w.columns[n.index:last.index+1]
-	clear(columns)
-	var previous uint64 // the digest of a changed item
-	for child := p + 1; child < w.places[p].next && w.ok(); count, child = count+1, w.places[child].next {
-		w.spend(len(row))
-		clear(row)
-		w.digests(w.sums, n, w.made, int(items[count].at), 0)
-		digest, changed := uint64(0), false
-		for i := range row {
-			digest, row[i] = mix(digest+row[i]), -row[i]
+	case n.of != nil:
+		from, to := w.elementsAt(n, frame, at)
+		for at := from; at < to && w.err == nil; at += n.stride() {
+			position := uint64(at - from)
+			if n.kind == kindMap {
+				position = w.digest(mapKey, frame, at)
+			}
+			sum += mix(mix(position) + w.digest(n.of, frame, at+n.stride()-n.of.size))
 		}
-		w.digests(w.sums, n, w.frame, int(w.places[child].at), 0)
-		for i, difference := range row {
-			columns[i].total += difference
-			columns[i].weighted += difference * mix(uint64(count))
-			changed = changed || difference != 0
-		}
-		if changed {
-			varied, previous = varied || previous != 0 && previous != digest, digest
-		}
+	default:
+		sum = maphash.Bytes(seed, w.data(n, frame, at))
 	}
-	return columns, count, varied
-}
-
-// losesMembers reports whether the array in place p has an element with undeclared members that no item comes from.
-func (w *writer) losesMembers(p int32, items []item) bool {
-	claimed := make(map[int32]bool)
-	for _, it := range items {
-		claimed[it.from] = true
-	}
-	for child := p + 1; child < w.places[p].next; child = w.places[child].next {
-		if w.places[child].hides && !claimed[child] {
-			return true
-		}
-	}
-	return false
+	return mix(sum)
 }
 
 // mix is the finalizer of SplitMix64.
@@ -181,8 +131,6 @@ func mix(v uint64) uint64 {
 }
 
 var seed = maphash.MakeSeed()
-
-func digestOf(b []byte) uint64 { return maphash.Bytes(seed, b) }
 
 // view is take for either frame.
 func (w *writer) view(frame []byte, at, length uint64) []byte {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/base64"
 	"math"
-	"slices"
 	"strconv"
 	"time"
 )
@@ -13,7 +12,7 @@ import (
 
 // change applies a slot to the value in place p.
 func (w *writer) change(n *node, p int32, given, made int) {
-	if n.flat && string(w.frame[given:given+n.size]) == string(w.made[made:made+n.size]) {
+	if n.flat && !w.places[p].lacks && string(w.frame[given:given+n.size]) == string(w.made[made:made+n.size]) {
 		return
 	}
 	first, absent := w.text[w.places[p].from], n.optional && w.isEmpty(n, made)
@@ -72,6 +71,8 @@ func (w *writer) elementsAt(n *node, frame []byte, at int) (from, to int) {
 // isEmpty reports whether a slot is that of a missing value.
 func (w *writer) isEmpty(n *node, made int) bool {
 	switch {
+	case n.fill:
+		return false
 	case n.optional:
 		return le.Uint64(w.made[made:]) == 0
 	case n.kind == kindObject:
@@ -81,14 +82,14 @@ func (w *writer) isEmpty(n *node, made int) bool {
 			}
 		}
 		return true
-	case n.flat:
+	case n.flat, n.of != nil, n.kind == kindBytes: // an empty range with an offset is a value
 		return le.Uint64(w.made[made:])|le.Uint64(w.made[made+n.size-slotBytes:]) == 0
 	}
 	return le.Uint32(w.made[made+4:]) == 0
 }
 
 func (w *writer) changeObject(n *node, p int32, given, made int) {
-	object, count, start := w.marks.newObject(), 0, w.copied
+	object, count := w.marks.newObject(), 0
 	for child := p + 1; child < w.places[p].next && w.ok(); child = w.places[child].next {
 		f := w.plan.nodes[w.places[child].node]
 		w.marks.nodes[f.index], count = object, count+1
@@ -101,13 +102,8 @@ func (w *writer) changeObject(n *node, p int32, given, made int) {
 	if count == len(n.fields) {
 		return
 	}
-	missing := func(f *node) bool { return w.marks.nodes[f.index] != object }
-	isSet := func(f *node) bool { return missing(f) && !w.isEmpty(f, made+f.offset) }
-	if w.copied == start && !slices.ContainsFunc(n.fields, isSet) {
-		return // the object is unchanged
-	}
 	for _, f := range n.fields {
-		if w.ok() && (f.fill && missing(f) || isSet(f)) {
+		if w.ok() && w.marks.nodes[f.index] != object && !w.isEmpty(f, made+f.offset) {
 			w.append(p)
 			w.out = append(w.out, f.key...)
 			w.fresh(f, made+f.offset, true)
@@ -117,7 +113,7 @@ func (w *writer) changeObject(n *node, p int32, given, made int) {
 
 func (w *writer) changeArray(n *node, p int32, given, made int) {
 	from, to := w.elementsAt(n, w.made, made)
-	if n.of.flat && bytes.Equal(w.made[from:to], w.data(n, w.frame, given)) {
+	if n.of.flat && !w.places[p].lacks && bytes.Equal(w.made[from:to], w.data(n, w.frame, given)) {
 		return
 	}
 	first := len(w.items)
@@ -152,33 +148,6 @@ func (t *typedWriter) changeElement(_ *node, p int32, at int) {
 
 func (t *typedWriter) freshElement(n *node, at int) { (*writer)(t).fresh(n, at, false) }
 
-// digests adds a digest of each innermost field of a slot to sums, at the index of its node. salt stands for the position
-// in the arrays and maps on the way to it.
-func (w *writer) digests(sums []uint64, n *node, frame []byte, at int, salt uint64) {
-	if n.optional && le.Uint64(frame[at:]) == 0 {
-		return
-	}
-	switch at += n.body(); {
-	case n.kind == kindObject:
-		for _, f := range n.fields {
-			w.digests(sums, f, frame, at+f.offset, salt)
-		}
-	case n.of != nil:
-		from, to := w.elementsAt(n, frame, at)
-		for at := from; at < to && w.err == nil; at += n.stride() {
-			position := uint64(at - from)
-			if n.kind == kindMap {
-				position = digestOf(w.data(mapKey, frame, at))
-			}
-			w.digests(sums, n.of, frame, at+n.stride()-n.of.size, mix(salt+position))
-		}
-	case n.size-n.body() == slotBytes && n.flat:
-		sums[n.index] += mix(salt + le.Uint64(frame[at:]))
-	default:
-		sums[n.index] += mix(salt + digestOf(w.data(n, frame, at)))
-	}
-}
-
 // mapKey is the type of the keys of maps.
 var mapKey = &node{kind: kindString, size: slotBytes}
 
@@ -204,7 +173,7 @@ func (w *writer) fresh(n *node, made int, sparse bool) {
 		w.out = append(w.out, '{')
 		sparse = sparse && !n.optional
 		for _, f := range n.fields {
-			if w.ok() && (f.fill || !sparse && !f.omit || !w.isEmpty(f, made+f.offset)) {
+			if w.ok() && (!sparse && !f.omit || !w.isEmpty(f, made+f.offset)) {
 				w.separate()
 				w.out = append(w.out, f.key...)
 				w.fresh(f, made+f.offset, sparse)

@@ -34,7 +34,9 @@ static wm_bytes describe(JSValueConst v) {
 static JSValue say(JSContext *, JSValueConst, int argc, JSValueConst *argv, int level) {
     wm_bytes line = wm_str("");
     for (int i = 0; i < argc; i++) {
+        frame_logging = true;
         wm_bytes word = describe(argv[i]);
+        frame_logging = false;
         uint8_t *longer = wm_alloc(line.len + 1 + word.len);
         memcpy(longer, line.ptr, line.len);
         uint32_t at = line.len;

@@ -611,6 +611,8 @@ static void process(const wm_record *r, wm_out *o) {
     pending_promises = 0;
     JSValue result = call_script();
     const char *why = settle(&result);
+    JSValue misuse = frame_take_misuse();
+    if (!JS_IsUndefined(misuse)) why = describe_error(misuse), JS_FreeValue(js, misuse);
     if (why == NULL && o->count == actions) why = check_drop(result);
     JS_FreeValue(js, result);
     JS_FreeValue(js, declared);

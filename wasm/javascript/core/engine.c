@@ -9,7 +9,10 @@
 #include "source.h"
 
 static JSValue json_stringify(JSContext *ctx, JSValueConst value); /* json_write.h */
-static void frame_copy_origin(JSValueConst to, JSValueConst from);  /* frames_read.h */
+
+/* frames_partial.h */
+static void frame_copy_origin(JSValueConst to, JSValueConst from);
+static int frame_check_member(JSContext *ctx, JSObject *object, JSAtom key);
 
 #include <quickjs.c>
 
@@ -22,6 +25,7 @@ static_assert(offsetof(JSMallocBlockHeader, ref_count) == HEAP_HEADER - sizeof(i
 #include "json_read.h"
 #include "json_write.h"
 
+#include "frames_partial.h"
 #include "frames_read.h"
 #include "frames_write.h"
 #include "profile.h"

@@ -3,6 +3,17 @@
 
 #include "quickjs.h"
 
+/* frame_declare takes the tree of the paths. Each of its objects has no prototype, its own path under the empty key, and for
+ * each declared member another such object, or null at the end of a path. */
+void frame_declare(JSContext *ctx, JSValue names);
+
+/* frame_take_misuse returns the first error about undeclared members since its last call, or undefined. That error fails the
+ * record even if the script has caught it. */
+JSValue frame_take_misuse(void);
+
+/* While frame_logging is set, the declared members of an object can be listed. */
+extern bool frame_logging;
+
 /* frame_read returns the object in a frame of the broker, or an empty object for NULL. The frame must be on the heap.
  * The objects of earlier frames lose their origins. */
 JSValue frame_read(JSContext *ctx, const uint8_t *frame);

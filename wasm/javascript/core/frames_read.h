@@ -5,32 +5,6 @@ enum { FRAME_NAME_IDS = 1024, FRAME_MAX_DEPTH = 63 };
 
 #define FRAME_NOT_ASCII 0x8080808080808080u
 
-/* ---- Origins -------------------------------------------------------------------------- */
-
-/* An origin tells the broker which undeclared members belong to an object. It lies in the part of JSObject that plain
- * objects do not use, so scripts cannot see it. QuickJS clears the first word. */
-typedef struct __attribute__((may_alias)) {
-    uint32_t origin;
-    uint32_t frame; /* a script can retain an object for later records */
-} frame_mark;
-
-static uint32_t frame_number, root_origin;
-
-static force_inline frame_mark *mark_of(JSObject *object) { return (frame_mark *)&object->u; }
-
-static force_inline uint32_t origin_of(JSValueConst value) {
-    if (!JS_IsObject(value) || JS_VALUE_GET_OBJ(value)->class_id != JS_CLASS_OBJECT) return 0;
-    frame_mark *mark = mark_of(JS_VALUE_GET_OBJ(value));
-    return mark->frame == frame_number ? mark->origin : 0;
-}
-
-static void frame_copy_origin(JSValueConst to, JSValueConst from) {
-    if (origin_of(from) != 0 && JS_GetClassID(to) == JS_CLASS_OBJECT && origin_of(to) == 0)
-        *mark_of(JS_VALUE_GET_OBJ(to)) = *mark_of(JS_VALUE_GET_OBJ(from));
-}
-
-bool frame_is_root(JSValueConst value) { return root_origin != 0 && origin_of(value) == root_origin; }
-
 /* ---- Shapes --------------------------------------------------------------------------- */
 
 /* The shapes of recent objects. Without these references, QuickJS would create and free them for every record. */
@@ -50,6 +24,7 @@ static force_inline void retain_shape(JSRuntime *rt, JSShape *shape) {
 typedef struct {
     JSContext *ctx;
     const uint8_t *at;
+    JSObject *names; /* of the next value, if it is a partial object */
 } frame_reader;
 
 static JSValue take_object(frame_reader *r, const uint8_t *p);
@@ -119,16 +94,18 @@ static no_inline JSValue take_array(frame_reader *r, const uint8_t *p) {
 }
 
 /* take_member returns a new reference to the value. The key is a new reference only if it sets *own_key. */
-static force_inline JSValue take_member(frame_reader *r, JSAtom *key, bool *own_key) {
+static force_inline JSValue take_member(frame_reader *r, JSObject *names, JSAtom *key, bool *own_key) {
     static JSAtom declared[FRAME_NAME_IDS + 1];
+    static JSObject *within[FRAME_NAME_IDS + 1];
     const uint8_t *p = r->at;
     uint64_t head = json_load(p);
     uint32_t id = (uint32_t)head, length = (uint32_t)(head >> 32);
     JSAtom atom = declared[id];
     if (atom == JS_ATOM_NULL) {
         atom = JS_NewAtomStr(r->ctx, JS_VALUE_GET_STRING(take_string(r->ctx, p + 8, length)));
-        if (id != 0) declared[id] = atom;
+        if (id != 0) declared[id] = atom, within[id] = names_within(r->ctx, names, atom);
     }
+    r->names = within[id];
     *key = atom;
     *own_key = id == 0;
     return take_value(r, p + 8 + length);
@@ -150,14 +127,14 @@ static force_inline JSValue collected_object(JSContext *ctx, JSObject *prototype
 
 static no_inline JSValue take_object(frame_reader *r, const uint8_t *p) {
     JSContext *ctx = r->ctx;
-    JSObject *prototype = JS_VALUE_GET_OBJ(ctx->class_proto[JS_CLASS_OBJECT]);
+    JSObject *prototype = JS_VALUE_GET_OBJ(ctx->class_proto[JS_CLASS_OBJECT]), *names = r->names;
     uint32_t count = frame_u32(p + 4), hash = shape_initial_hash(prototype), i = 0;
     uint64_t own_keys = 0; /* a bit for each of m.keys */
     bool own_key;
     json_members m;
     r->at = p + 8;
     for (; i < count && i < MAX_COLLECTED; i++) {
-        m.values[i].u.value = take_member(r, &m.keys[i], &own_key);
+        m.values[i].u.value = take_member(r, names, &m.keys[i], &own_key);
         own_keys |= (uint64_t)own_key << i;
         hash = shape_hash(ctx->rt, hash, m.keys[i], JS_PROP_C_W_E);
     }
@@ -166,16 +143,17 @@ static no_inline JSValue take_object(frame_reader *r, const uint8_t *p) {
     JSValue object = collected_object(ctx, prototype, &m);
     for (; own_keys != 0; own_keys &= own_keys - 1) JS_FreeAtom(ctx, m.keys[ctz64(own_keys)]);
     for (JSAtom key; i < count; i++) {
-        JSValue value = take_member(r, &key, &own_key);
+        JSValue value = take_member(r, names, &key, &own_key);
         JS_DefinePropertyValue(ctx, object, key, value, JS_PROP_C_W_E);
         if (own_key) JS_FreeAtom(ctx, key);
     }
-    *mark_of(JS_VALUE_GET_OBJ(object)) = (frame_mark){frame_u32(p), frame_number};
+    set_mark(JS_VALUE_GET_OBJ(object), (frame_mark){frame_u32(p), frame_number, names});
+    r->names = names; /* for the next element of an array */
     return object;
 }
 
 JSValue frame_read(JSContext *ctx, const uint8_t *frame) {
-    frame_reader r = {.ctx = ctx};
+    frame_reader r = {.ctx = ctx, .names = root_names};
     frame_number++;
     JSValue object = frame == NULL ? JS_NewObject(ctx) : take_object(&r, frame + 1);
     root_origin = origin_of(object);

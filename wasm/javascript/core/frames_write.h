@@ -91,9 +91,11 @@ static force_inline uint8_t *put_object(json_writer *w, uint8_t *at, JSObject *o
     for (int i = 0; i < object->shape->prop_count; i++) {
         JSShapeProperty property = get_shape_prop(object->shape)[i];
         JSValue value = object->prop[i].u.value;
-        if ((property.flags & (JS_PROP_ENUMERABLE | JS_PROP_TMASK)) != JS_PROP_ENUMERABLE || property.atom == JS_ATOM_NULL ||
-            is_omitted(value) || is_function(w->ctx, value))
+        if ((property.flags & (JS_PROP_ENUMERABLE | JS_PROP_TMASK)) != JS_PROP_ENUMERABLE || property.atom == JS_ATOM_NULL) continue;
+        if (is_omitted(value) || is_function(w->ctx, value)) { /* the broker does not see this way to remove a member */
+            if (frame_check_member(w->ctx, object, property.atom) < 0) return NULL;
             continue;
+        }
         if (unlikely(__JS_AtomIsTaggedInt(property.atom))) {
             at = put_converted(w, at, 0, 4, JS_AtomToString(w->ctx, property.atom));
         } else {
@@ -148,7 +150,13 @@ static no_inline uint8_t *put_plain(json_writer *w, uint8_t *at, JSValueConst va
 static no_inline uint8_t *put_through_json(json_writer *w, uint8_t *at, JSValueConst value) {
     JSContext *ctx = w->ctx;
     uint32_t origin = origin_of(value);
+    JSObject *object = JS_VALUE_GET_OBJ(value);
+    bool partial = is_partial(object); /* the copy gets its origin, so no member is lost */
+    if (partial) object->is_exotic = false;
+    js_dup(value);
     JSValue copy = JS_JSONStringify(ctx, value, JS_UNDEFINED, JS_UNDEFINED);
+    if (partial) object->is_exotic = true;
+    release_value(ctx->rt, value);
     if (JS_IsException(copy)) return NULL;
     find_plain_prototypes(ctx);
     if (!JS_IsUndefined(copy)) {
@@ -182,8 +190,14 @@ static force_inline bool is_plain(JSObject *object) {
 
 static no_inline uint8_t *put_other(json_writer *w, uint8_t *at, JSValueConst value) {
     int tag = JS_VALUE_GET_TAG(value);
-    if (tag == JS_TAG_OBJECT)
-        return is_plain(JS_VALUE_GET_OBJ(value)) ? put_plain(w, at, value, origin_of(value)) : put_through_json(w, at, value);
+    if (tag == JS_TAG_OBJECT) {
+        JSObject *object = JS_VALUE_GET_OBJ(value);
+        uint32_t origin = origin_of(value);
+        if (origin == 0 && is_partial(object))
+            return refuse(w->ctx, object, JS_ATOM_NULL, "an object of an earlier record (\"%s\") has only its declared fields; "
+                                                        "use the fields by name, or declare it whole in paths"), NULL;
+        return is_plain(object) ? put_plain(w, at, value, origin) : put_through_json(w, at, value);
+    }
     if (tag == JS_TAG_STRING) return put_text(w, at, FRAME_STRING, 1, JS_VALUE_GET_STRING(value));
     if (tag == JS_TAG_BOOL) return put_tagged(w, at, JS_VALUE_GET_BOOL(value) ? FRAME_TRUE : FRAME_FALSE, 0, 0);
     if (tag == JS_TAG_STRING_ROPE) return put_converted(w, at, FRAME_STRING, 1, js_dup(value));

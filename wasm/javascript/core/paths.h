@@ -7,6 +7,29 @@ enum { EMIT_FLAG_FRAME = 32 };
 static wm_bytes declaration; /* null for a script with transform */
 static JSValue declared = JS_UNDEFINED; /* the first argument of each, during its call */
 
+/* declare_names passes the tree of the paths to frame_declare. The broker checks their syntax. */
+static void declare_names(JSValueConst paths) {
+    static const char source[] =
+        "(paths) => {"
+        "  const root = {__proto__: null, '': ''};"
+        "  for (const path of paths) {"
+        "    let names = root, key = '';"
+        "    for (let i = 0; names && i < path.length && !path.startsWith(': ', i); i++) {"
+        "      if (path[i] !== '.') { key += path[path[i] === '\\\\' ? ++i : i]; continue }"
+        "      if (key && !(key in names)) names[key] = {__proto__: null, '': path.slice(0, i)};"
+        "      names = key && names[key];"
+        "      key = '';"
+        "    }"
+        "    if (names && key) names[key] = null;"
+        "  }"
+        "  return root;"
+        "}";
+    static JSValue convert = JS_UNDEFINED;
+    JSValue names = call_source(&convert, source, paths);
+    if (JS_IsException(names)) stop(exception());
+    frame_declare(js, names);
+}
+
 static void read_paths(JSValueConst paths) {
     static const char source[] =
         "(paths) => {"
@@ -21,6 +44,7 @@ static void read_paths(JSValueConst paths) {
     if (!(script_imports & IMPORTS_DECLARE_FIELDS)) stop("write \"export const paths\" literally: the broker looks for that text");
     declaration.ptr = (const uint8_t *)JS_ToCStringLen(js, &length, json);
     declaration.len = (uint32_t)length;
+    declare_names(paths);
 }
 
 static JSValue no_whole_value(void) {

@@ -74,11 +74,14 @@ s/dbuf_printf(&dbuf, " (%s", atom_str ? atom_str :/dbuf_printf(\&dbuf, " (%s", a
 }
 s/ctx->error_stack_trace_limit = js_int32(10);/ctx->error_stack_trace_limit = js_int32(64);/
 
-# A copy by spread or Object.assign stands for the same object of a record, see frames_read.h.
+# A copy by spread or Object.assign stands for the same object of a record, see frames_partial.h.
 /^static __exception int JS_CopyDataProperties(/,/^}/ {
 /^    p = JS_VALUE_GET_OBJ(source);/i\
     frame_copy_origin(target, source);
 }
+
+# An undeclared member of a record cannot be deleted, see frames_partial.h.
+/^int JS_DeleteProperty(.*)$/,/^}/ s/res = delete_property(/res = frame_check_member(ctx, p, prop) < 0 ? -1 : delete_property(/
 
 # Allocate from heap.h instead of QuickJS's arenas. On WASI, QuickJS's own function for the size of a block returns 0.
 s/js_arena_\(calloc\|malloc\|realloc\|free\)(rt, /heap_\1(/

@@ -25,6 +25,8 @@ static wm_out *decisions;
 
 #include "values.h"
 
+#include "partial.h"
+
 #include "frames.h"
 
 #include "record.h"
@@ -89,12 +91,14 @@ WM_EXPORT("_initialize") void initialize(void) {
     PyObject *runtime = PyImport_ImportModule("_wasmill_runtime");
     for (int i = 0; i < HELPERS; i++)
         if (runtime == NULL || (helpers[i] = PyObject_GetAttrString(runtime, helper_names[i])) == NULL) PyErr_Print(), abort();
-    if (PyType_Ready(&record_type) < 0 || PyType_Ready(&output_type) < 0) wm_abort(exception());
+    if (PyType_Ready(&record_type) < 0 || PyType_Ready(&output_type) < 0 || PyType_Ready(&partial_type) < 0)
+        wm_abort(exception());
     name_ids = PyDict_New();
     record = PyType_GenericAlloc(&record_type, 0);
     out = PyType_GenericAlloc(&output_type, 0);
     PyObject *loaded = PyObject_CallFunction(helpers[LOAD], "s", path);
-    if (loaded == NULL || !PyArg_ParseTuple(loaded, "OIIOO", &transform, &arguments, &fields, &declaration, &tombstone) ||
+    if (loaded == NULL ||
+        !PyArg_ParseTuple(loaded, "OIIOOO", &transform, &arguments, &fields, &declaration, &root_names, &tombstone) ||
         (declaration != Py_None && !has_import(IMPORTS_PATHS, "paths")))
         wm_abort(exception());
 }
@@ -135,6 +139,10 @@ static void process(const wm_record *r, wm_out *o) {
     decisions = o;
     uint32_t actions = o->count;
     PyObject *result = call_transform();
+    if (result != NULL && misuse != NULL) {
+        Py_CLEAR(result);
+        PyErr_SetObject(PyExc_RuntimeError, misuse);
+    }
     if (result == NULL || (o->count == actions && !check_drop(result))) wm_fail(o, exception());
     Py_XDECREF(result);
     current = NULL;

@@ -24,6 +24,9 @@ sed -n '/^shutdown-deadlock/,$p' debian/patches/series | grep '^[^#]' | while re
     patch --silent -p1 <"debian/patches/$name"
 done
 
+# The JSON encoder must ask a subclass of dict for its items even if it is empty; see partial.h.
+sed -i 's/if (PyDict_GET_SIZE(dct) == 0)/if (PyDict_CheckExact(dct) \&\& PyDict_GET_SIZE(dct) == 0)/' Modules/_json.c
+
 export SOURCE_DATE_EPOCH=0
 CONFIG_SITE=Tools/wasm/config.site-wasm32-wasi ./configure --quiet --host=wasm32-unknown-wasi --build="$(sh config.guess)" \
     --with-build-python="$python" --prefix=/python --with-pymalloc --without-computed-gotos --without-doc-strings \

@@ -9,8 +9,9 @@ static PyObject *declaration; /* bytes, or None for a script that gets whole val
 static PyObject *declared;    /* the fields of the current record */
 
 static PyObject *names[MAX_NAME_ID + 1], *name_ids;
+static PyObject *names_within[MAX_NAME_ID + 1]; /* NULL at the end of a path */
 
-/* The objects of the current frame, in its order. An object's origin tells the broker whose undeclared members it has. */
+/* The whole objects of the current frame, in its order. With its origin, an object keeps its spelling wherever it moves. */
 static struct {
     struct origin {
         PyObject *object;
@@ -22,6 +23,7 @@ static struct {
 
 static void forget_frame(void) {
     Py_CLEAR(declared);
+    Py_CLEAR(misuse);
     Py_CLEAR(origins.by_address);
     while (origins.count > 0) Py_DECREF(origins.list[--origins.count].object);
 }
@@ -37,27 +39,35 @@ static wm_bytes read_bytes(void) {
     return input += n, (wm_bytes){input - n, n};
 }
 
-static PyObject *read_name(void) {
-    uint32_t id = read_word();
+static PyObject *read_name(uint32_t id, PyObject *outer) {
     wm_bytes name = read_bytes();
     if (id == 0) return text(name);
     if (names[id] == NULL) {
         names[id] = text(name);
         PyUnicode_InternInPlace(&names[id]); /* the script's constants are then the same objects */
         PyDict_SetItem(name_ids, names[id], PyLong_FromUnsignedLong(id));
+        PyObject *within = PyDict_GetItem(outer, names[id]);
+        names_within[id] = within == Py_None ? NULL : within;
     }
     return Py_NewRef(names[id]);
 }
 
-static PyObject *read_value(void);
+/* An object is partial if it has declared names. */
+static PyObject *read_value(PyObject *declared_names);
 
-static PyObject *read_object(void) {
+static PyObject *new_whole(uint32_t origin) {
     PyObject *object = PyDict_New();
     if (origins.count == origins.capacity)
         origins.list = realloc(origins.list, (origins.capacity = 2 * origins.capacity + 16) * sizeof *origins.list);
-    origins.list[origins.count++] = (struct origin){Py_NewRef(object), read_word()};
+    origins.list[origins.count++] = (struct origin){Py_NewRef(object), origin};
+    return object;
+}
+
+static PyObject *read_object(PyObject *declared_names) {
+    PyObject *object = declared_names == NULL ? new_whole(read_word()) : new_partial(declared_names, read_word(), frame_number);
     for (uint32_t n = read_word(); object != NULL && n > 0; n--) {
-        PyObject *name = read_name(), *value = read_value();
+        uint32_t id = read_word();
+        PyObject *name = read_name(id, declared_names), *value = read_value(names_within[id]);
         if (value == NULL || PyDict_SetItem(object, name, value) < 0) Py_CLEAR(object);
         Py_DECREF(name);
         Py_XDECREF(value);
@@ -65,18 +75,18 @@ static PyObject *read_object(void) {
     return object;
 }
 
-static PyObject *read_array(void) {
+static PyObject *read_array(PyObject *declared_names) {
     uint32_t n = read_word();
     PyObject *list = PyList_New((Py_ssize_t)n);
     for (uint32_t i = 0; list != NULL && i < n; i++) {
-        PyObject *element = read_value();
+        PyObject *element = read_value(declared_names);
         PyList_SET_ITEM(list, i, element);
         if (element == NULL) Py_CLEAR(list);
     }
     return list;
 }
 
-static PyObject *read_value(void) {
+static PyObject *read_value(PyObject *declared_names) {
     switch (*input++) {
     case TAG_NULL: Py_RETURN_NONE;
     case TAG_FALSE: Py_RETURN_FALSE;
@@ -85,15 +95,16 @@ static PyObject *read_value(void) {
     case TAG_FLOAT: return input += 8, PyFloat_FromDouble(__builtin_bit_cast(double, wm_load64(input - 8)));
     case TAG_STRING: return text(read_bytes());
     case TAG_JSON: return parse_json(read_bytes());
-    case TAG_ARRAY: return read_array();
-    default: return read_object();
+    case TAG_ARRAY: return read_array(declared_names);
+    default: return read_object(declared_names);
     }
 }
 
 /* read_frame sets declared. A timer has no frame, and gets an empty dict. */
 static bool read_frame(wm_bytes frame) {
     input = frame.ptr;
-    return (declared = wm_is_null(frame) ? PyDict_New() : read_value()) != NULL;
+    frame_number++;
+    return (declared = wm_is_null(frame) ? PyDict_New() : read_value(root_names)) != NULL;
 }
 
 /* ---- Writing -------------------------------------------------------------------------- */
@@ -128,6 +139,7 @@ static bool write_json(PyObject *v) {
 }
 
 static uint32_t origin_of(PyObject *object) {
+    if (Py_IS_TYPE(object, &partial_type)) return ((partial *)object)->origin;
     if (origins.next < origins.count && origins.list[origins.next].object == object) return origins.list[origins.next++].number;
     if (origins.by_address == NULL) {
         origins.by_address = PyDict_New();
@@ -149,6 +161,7 @@ static bool write_value(PyObject *v, int depth);
 
 static bool write_object(PyObject *object, int depth) {
     uint32_t start = output.length;
+    if (Py_IS_TYPE(object, &partial_type) && ((partial *)object)->frame != frame_number) return refuse_whole(object);
     write_tag(TAG_OBJECT), write_word(origin_of(object)), write_word((uint32_t)PyDict_GET_SIZE(object));
     PyObject *name, *value;
     for (Py_ssize_t at = 0; PyDict_Next(object, &at, &name, &value);) {

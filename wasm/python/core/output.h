@@ -4,7 +4,7 @@
 static bool value_of(PyObject *v, wm_bytes *value) {
     if (v != declared) return bytes_of(v, value);
     PyErr_SetString(PyExc_TypeError, "the value has only the declared fields; omit it, as in out.keep(), to write their "
-                                     "changes, or pass dict(value) to drop all other fields");
+                                     "changes, or pass a new dict to drop all other fields");
     return false;
 }
 

@@ -11,7 +11,7 @@ import (
 type Order struct {
 	Customer struct{ Email string }              `json:"customer"`
 	Items    []struct{ Price, Quantity float64 } `json:"items" wasmill:"required"`
-	Total    float64                             `json:"total" wasmill:"always"`
+	Total    float64                             `json:"total"`
 }
 
 func init() {

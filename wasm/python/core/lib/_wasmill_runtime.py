@@ -12,8 +12,8 @@ _MAX_MESSAGE, _MAX_LIBRARY_FRAMES, _MAX_OWN_FRAMES = 400, 3, 8  # the broker kee
 _script = type(sys)("__transform__")
 
 
-def load(path: str) -> tuple[object, int, int, bytes | None, object]:
-    """Runs the script. Returns transform, its number of arguments, its parts and its declared fields, and tombstone."""
+def load(path: str) -> tuple[object, int, int, bytes | None, object, object]:
+    """Runs the script. Returns transform, its number of arguments, its parts, its declaration and names, and tombstone."""
     _script.__file__ = path
     sys.modules[_script.__name__] = _script
     with open(path, "rb") as source:
@@ -25,11 +25,31 @@ def load(path: str) -> tuple[object, int, int, bytes | None, object]:
     _count_arguments(getattr(_script, "init", None), "init(config)", 1, 1)
     fields, paths = getattr(transform, "wasmill_fields", _ALL_FIELDS), getattr(transform, "wasmill_paths", None)
     if paths is None:
-        return transform, _count_arguments(transform, "transform(record, out)", 2, 2), fields, None, None
+        return transform, _count_arguments(transform, "transform(record, out)", 2, 2), fields, None, None, None
     tombstone = getattr(_script, "tombstone", None)
     _count_arguments(tombstone, "tombstone(record, out)", 2, 2)
     arguments = _count_arguments(transform, "transform(value, out, record)", 2, 3)
-    return transform, arguments, fields | _VALUE, to_json({"paths": paths}), tombstone
+    return transform, arguments, fields | _VALUE, to_json({"paths": paths}), declared_names(paths), tombstone
+
+
+def declared_names(paths: tuple[str, ...]) -> dict:
+    """Returns the tree of the paths, whose syntax the broker checks.
+
+    Each dict has its own path under None, and for each declared member another such dict, or None at the end of a path.
+    """
+    root = {None: ""}
+    for path in paths:
+        names, key, at = root, "", 0
+        while names and at < len(path) and not path.startswith(": ", at):
+            if path[at] == ".":
+                names, key = names.setdefault(key, {None: path[:at]}), ""
+            else:
+                at += path[at] == "\\"
+                key += path[at : at + 1]
+            at += 1
+        if names:
+            names[key] = None
+    return root
 
 
 def _count_arguments(function: object, signature: str, least: int, most: int) -> int:
