@@ -8,6 +8,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/deploy"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/guard/auth"
 )
@@ -130,10 +131,13 @@ func (d Deployments) Switch(ctx context.Context, id uint64, s api.DeploymentSwit
 	return result, nil
 }
 
-// provide creates the modules and the dead-letter topic that the image of a draft must have for one of its changes.
+// provide creates the modules, the secret and the dead-letter topic that the image of a draft must have for one of its changes.
 func (d Deployments) provide(ctx context.Context, c api.DeploymentChange, all []api.DeploymentChange) error {
 	if c.Kind != string(api.KindSink) || c.Connector == nil {
-		return d.Broker.stageTables.builtins.install(ctx, stagesOf(c))
+		if err := d.Broker.stageTables.builtins.install(ctx, stagesOf(c)); err != nil {
+			return err
+		}
+		return d.Broker.writer.Loader.ProvideSecret(ctx, shape.StoredStages(stagesOf(c)))
 	}
 	draft, err := Connectors(d).draft(ctx, api.KindSink, c.Name, *c.Connector, c.Version)
 	if err != nil {

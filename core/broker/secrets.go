@@ -19,6 +19,7 @@ func (a *assembly) composeSecrets() {
 		ID: a.id, Keys: a.opts.SecretKeys, Peers: a.member.Peers, Meta: a.meta, Fresh: a.fresh, Changes: a.changes,
 		Logger: a.logger,
 	}
+	a.loader.GenerateSecret = a.security.secrets.Generate
 }
 
 func (a *assembly) startSecrets() {

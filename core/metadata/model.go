@@ -109,7 +109,8 @@ type Stage struct {
 	Capabilities    []string        `json:"capabilities,omitzero"` // that the module is granted; nil for all
 	// Routes are the other topics that the stage may write to: names, or prefixes that end in "*". nil allows all.
 	Routes []string `json:"routes,omitzero"`
-	// Secrets are the secrets that Config references; see SecretRefs. References to others are ordinary JSON.
+	// Secrets are the secrets that Config references, and one that the broker passes to a built-in plugin. See SecretRefs.
+	// References to others are ordinary JSON.
 	Secrets []string `json:"secrets,omitempty"`
 	// Decode gives the module values as JSON, and encodes its output with the schema of the input.
 	Decode bool `json:"decode,omitempty"`

@@ -30,9 +30,10 @@ type Key interface {
 
 // Gap is the first key of a path that values are not known to have.
 type Gap struct {
-	Depth  int      // its index
-	Near   []string // the members in its place with a near spelling
-	Closed bool     // no value can have it
+	Depth int // its index
+	// Near has what may be meant, as paths from its object: near spellings, and the places to which stages have moved it.
+	Near   [][]string
+	Closed bool // no value can have it
 }
 
 // FindGap returns nil if the values of a tree are known to have a field.
@@ -44,11 +45,11 @@ func FindGap[K Key](t *FieldTree, keys []K) *Gap {
 		next, gap := t.others, Gap{Depth: depth, Closed: !t.open}
 		for _, name := range slices.Sorted(maps.Keys(t.members)) {
 			if key.Matches(name) {
-				next = next.Union(t.members[name])
+				next, gap.Closed = next.Union(t.members[name]), true // a nil member is certainly absent
 			}
 		}
 		if next == nil {
-			gap.Near = t.near(normalized(key.String()))
+			gap.Near = t.near(key, gap.Closed)
 			return &gap
 		}
 		t = next
@@ -56,11 +57,19 @@ func FindGap[K Key](t *FieldTree, keys []K) *Gap {
 	return nil
 }
 
-// near returns the members whose names resemble a normalized one.
-func (t *FieldTree) near(key string) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(t.members)), func(name string) bool {
-		return t.members[name] == nil || !plainName.MatchString(name) || normalized(name) != key && !resembles(key, normalized(name))
-	})
+// near returns Gap.Near. A field has moved only if no value can have it in its place.
+func (t *FieldTree) near(key Key, absent bool) (paths [][]string) {
+	spelling := normalized(key.String())
+	for _, name := range slices.Sorted(maps.Keys(t.members)) {
+		switch m := t.members[name]; {
+		case m == nil || !plainName.MatchString(name):
+		case normalized(name) == spelling || resembles(spelling, normalized(name)), absent && slices.ContainsFunc(m.former, key.Matches):
+			paths = append(paths, []string{name})
+		case absent && m.whole && FindGap(m, []Key{key}) == nil:
+			paths = append(paths, []string{name, key.String()})
+		}
+	}
+	return paths
 }
 
 type similarSearch struct {

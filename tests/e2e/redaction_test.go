@@ -232,8 +232,7 @@ func TestStagesDecodeKeysOnlyIfTheyAskForThem(t *testing.T) {
 		t.Errorf("a key without personal data became %q", got)
 	}
 	wantText(t, keysAfter("plain", "pii,decode=true", "none"), `{"id":1,"mail":"none"}`)
-	wantText(t, cliFailure(t, b, "produce", "plain", "--file", value, "--value-subject", "users-value",
-		"--key", `{"id":1,"mail":"a@x.org"}`, "--key-subject", "users-value"), "the key has an e-mail address")
+	wantText(t, keysAfter("generated", "pii,decode=true", "a@x.org"), `{"id":0,"mail":"`)
 	wantText(t, keysAfter("written", "writer,decode=true", "old"), `{"id":2,"mail":"new"}`)
 	wantText(t, keysAfter("matched", `filter,decode=true,config={"keep":"key contains 'mail'"}`, "old"), `{"id":1,"mail":"old"}`)
 	pushScriptText(t, b, "reader", `export function transform(record, out) { if (record.keyBytes[0] === 0) out.keep(); }`) // the magic byte

@@ -23,15 +23,24 @@ func planOf(info module.Info) (*members.Plan, error) {
 	return members.Declare(info.Declaration)
 }
 
-// DeclaredMembers returns the top-level members to which a Codec may limit the values for the module with this hash. They match in
-// any case. It returns nil if the module needs whole values, or cannot be loaded, which Compile reports.
-func DeclaredMembers(ctx context.Context, e *engine.Engine, source ModuleSource, hash string) (names []string) {
+// DeclaredPaths returns the paths of the fields that the module with this hash declares, and whether it exports
+// abi.ExportPlainOutputs. There are none if it cannot be loaded, which Compile reports.
+func DeclaredPaths(ctx context.Context, e *engine.Engine, source ModuleSource, hash string) (paths [][]Key, plainOutputs bool) {
 	info, _ := ModuleInfo(ctx, e, source, hash)
-	plan, _ := planOf(info)
-	if plan == nil || slices.Contains(info.Exports, abi.ExportPlainOutputs) {
+	if plan, _ := planOf(info); plan != nil {
+		paths = plan.Paths()
+	}
+	return paths, slices.Contains(info.Exports, abi.ExportPlainOutputs)
+}
+
+// DeclaredMembers returns the top-level members to which a Codec may limit the values for the module with this hash. They match in
+// any case. It returns nil if the module needs whole values.
+func DeclaredMembers(ctx context.Context, e *engine.Engine, source ModuleSource, hash string) (names []string) {
+	paths, plainOutputs := DeclaredPaths(ctx, e, source, hash)
+	if plainOutputs {
 		return nil
 	}
-	for _, keys := range plan.Paths() {
+	for _, keys := range paths {
 		names = append(names, keys[0].Name)
 	}
 	return slices.Compact(names)

@@ -106,6 +106,8 @@ type Traits struct {
 	// it accepts. A paused derivation can need a change of those.
 	StateConfig []byte
 
+	lacksSecret bool // see NeedsSecret
+
 	members   []string // see Members
 	selection []string // the entries of the settings that list fields; see within
 	rest      string   // the other settings; empty if the plugin has no selection

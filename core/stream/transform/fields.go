@@ -11,6 +11,7 @@ import (
 	"github.com/wasmill/wasmill/core/schema/serde"
 	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/wasm/abi"
+	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
 // step is a stage with the traits of its module.
@@ -24,6 +25,8 @@ type step struct {
 	earlyRekey bool // see builtin.KeepsTombstones
 	joinsKeys  bool // see serde.Stage.ComparesKeys
 	keyValues  bool // see builtin.ComparesKeyValues
+
+	needsSecret bool // see builtin.NeedsSecret
 }
 
 // describeAll describes resolved stages.
@@ -48,6 +51,9 @@ func (l *Loader) describeAll(ctx context.Context, image *metadata.Image, stages 
 		name := builtin.Name(hash)
 		all[i] = step{Stage: s, Traits: *builtin.Describe(name, config), stored: builtin.Describe(name, s.Config), sha256: m.SHA256}
 		all[i].earlyRekey, all[i].keyValues = builtin.KeepsTombstones(hash), builtin.ComparesKeyValues(hash)
+		if all[i].needsSecret = builtin.NeedsSecret(hash, s.Config); all[i].needsSecret {
+			all[i].Traits, all[i].stored = *all[i].WithSecret(), all[i].stored.WithSecret()
+		}
 	}
 	return all, nil
 }
@@ -68,6 +74,15 @@ func (l *Loader) describeSpec(ctx context.Context, image *metadata.Image, spec S
 		}
 	}
 	return all, err
+}
+
+// DeclaredFields is pipeline.DeclaredPaths for a resolved stage.
+func (l *Loader) DeclaredFields(ctx context.Context, image *metadata.Image, s metadata.Stage) (_ [][]pipeline.Key, plainOutputs bool) {
+	m := image.Module(s.Module, s.Version)
+	if m == nil {
+		return nil, false
+	}
+	return pipeline.DeclaredPaths(metered(ctx), l.Engine, l.Modules, m.SHA256)
 }
 
 // resource returns the pipeline, view or derivation that the stages belong to, or would belong to.

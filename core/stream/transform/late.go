@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
+	"slices"
 
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/stream/builtin"
@@ -43,10 +43,21 @@ func (s step) grace() int64 { return builtin.Milliseconds(cmp.Or(s.Grace, s.Defa
 
 // withDefaultGrace returns the configuration that the module of a stage gets.
 func (s step) withDefaultGrace(config json.RawMessage) json.RawMessage {
-	members, isObject := bytes.CutPrefix(config, []byte("{"))
-	if s.DefaultGrace == "" || !isObject || bytes.HasPrefix(members, []byte("}")) {
+	if s.DefaultGrace == "" {
 		return config
 	}
-	// Encoding the settings again would escape characters that the plugin compares as text.
-	return append(fmt.Appendf(nil, `{"grace":%q,`, s.DefaultGrace), members...)
+	return withSetting(config, "grace", s.DefaultGrace)
+}
+
+// withSetting adds a setting to a compact configuration. Encoding the others again would escape characters that a plugin compares
+// as text.
+func withSetting(config json.RawMessage, name, value string) json.RawMessage {
+	added, _ := json.Marshal(map[string]string{name: value})
+	switch members, isObject := bytes.CutPrefix(config, []byte("{")); {
+	case len(config) == 0 || string(members) == "}":
+		return added
+	case isObject:
+		return slices.Concat(added[:len(added)-1], []byte(","), members)
+	}
+	return config // the plugin refuses it
 }

@@ -71,6 +71,8 @@ type LoaderOptions struct {
 	TrustedKeys []ed25519.PublicKey
 	// SecretKeys decrypt the secrets of stages; nil for none.
 	SecretKeys *secretkey.Ring
+	// GenerateSecret creates a secret with a random value, unless it exists. It is required for Loader.ProvideSecret.
+	GenerateSecret func(ctx context.Context, name string) error
 	// ViewCacheBytes limits the results that readers of a view share. With 0, every read runs the pipeline.
 	ViewCacheBytes int64
 }
@@ -310,6 +312,7 @@ func (l *Loader) configureStages(ctx context.Context, spec Spec, all steps, stag
 	described := shuffleStages(all)
 	for i := range stages {
 		stages[i].Config, stages[i].PauseCode = all[i].withDefaultGrace(stages[i].Config), all[i].PauseCode
+		configureSecret(spec, all[i], &stages[i])
 		switch {
 		case all[i].Is(builtin.Joins):
 			if err := configureJoin(spec, all[i], &stages[i]); err != nil {

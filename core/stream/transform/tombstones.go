@@ -21,11 +21,12 @@ func (s step) followsTombstones() bool {
 }
 
 // hidesOldKeys reports whether the stages mask data and replace the keys of rows. The old key of a tombstone could then show
-// what they mask.
+// what they mask, unless that stage searches keys, or the user has had keys hashed.
 func (all steps) hidesOldKeys() bool {
 	has := func(test func(step) bool) bool { return slices.ContainsFunc(all, test) }
 	return has(func(s step) bool { return s.followsTombstones() && !s.earlyRekey }) &&
-		all.has(builtin.Redacts) && !has(func(s step) bool { return s.HashesKeys })
+		has(func(s step) bool { return s.Is(builtin.Redacts) && !s.HashesKeys }) &&
+		!has(func(s step) bool { return s.HashesKeys && !s.needsSecret })
 }
 
 // checkTombstones returns the pipeline.StageSpec.CheckRekey of the stage at an index. A write pipeline or view does not remember

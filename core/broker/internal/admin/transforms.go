@@ -89,6 +89,12 @@ func (svc *Transforms) checkStages(ctx context.Context, spec transform.Spec) err
 	pinVersions(image, spec.Stages)
 	if spec.Candidate != nil {
 		pinVersions(image, spec.Candidate.Stages)
+		if err := svc.Loader.ProvideSecret(ctx, spec.Candidate.Stages); err != nil {
+			return err
+		}
+	}
+	if err := svc.Loader.ProvideSecret(ctx, spec.Stages); err != nil {
+		return err
 	}
 	if err := svc.Loader.PinSchemas(ctx, spec); err != nil {
 		return err

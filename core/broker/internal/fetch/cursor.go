@@ -94,6 +94,9 @@ func (r *Reader) adHoc(ctx context.Context, topicName string, fp FetchPartition)
 	for i := range spec.Stages {
 		spec.Stages[i].OnError = cmp.Or(spec.Stages[i].OnError, abi.OnErrorPause)
 	}
+	if err := r.Loader.ProvideSecret(ctx, spec.Stages); err != nil {
+		return nil, err
+	}
 	return r.Loader.Try(ctx, spec)
 }
 

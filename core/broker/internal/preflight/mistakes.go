@@ -32,7 +32,7 @@ func (c *Checker) inspect(image *metadata.Image) inspection {
 }
 
 // RefuseMistakes checks the resources that a change sets. It also refuses the change if it moves a field away from a
-// mask downstream. after is the image that the change would leave.
+// mask or a declaration downstream. after is the image that the change would leave.
 func (c *Checker) RefuseMistakes(ctx context.Context, after *metadata.Image, changed []flow.Node) error {
 	next, old := c.inspect(after), c.tracer(c.Image(), false)
 	for _, n := range changed {
@@ -50,6 +50,11 @@ func (c *Checker) RefuseMistakes(ctx context.Context, after *metadata.Image, cha
 		for _, m := range next.static.misplacedMasks(ctx, spec) {
 			if !slices.Contains(old.misplacedMasks(ctx, spec), m) {
 				return errcode.New(errcode.InvalidPipeline, "the change would break %s: %s, or mask both", n, m.in(spec, "stage"))
+			}
+		}
+		for _, m := range next.static.wrongFields(ctx, spec, nil) {
+			if !slices.Contains(old.wrongFields(ctx, spec, nil), m) {
+				return errcode.New(errcode.InvalidPipeline, "the change would break %s: %s", n, m.in(spec, "stage"))
 			}
 		}
 	}
@@ -104,7 +109,7 @@ func (in inspection) mistakes(ctx context.Context, n flow.Node) (found []string)
 		if masks == nil {
 			masks = in.sampled.unmatchedMasks(ctx, spec, active)
 		}
-		for _, m := range slices.Concat(masks, in.static.routesToSource(ctx, spec)) {
+		for _, m := range slices.Concat(masks, in.sampled.wrongFields(ctx, spec, active), in.static.routesToSource(ctx, spec)) {
 			found = append(found, m.in(spec, noun))
 		}
 	}

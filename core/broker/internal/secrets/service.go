@@ -6,6 +6,7 @@ package secrets
 
 import (
 	"context"
+	"crypto/rand"
 	"log/slog"
 	"sync"
 	"time"
@@ -55,6 +56,23 @@ func (s *Service) Put(ctx context.Context, name, value string) (_ *api.Secret, c
 		return nil, false, err
 	}
 	return &api.Secret{Name: name, UpdatedAt: result.At, KeyID: keyID}, result.Created, nil
+}
+
+// Generate creates a secret with a random value, unless it exists. If two brokers do so at once, the value that a stage uses
+// first stays.
+func (s *Service) Generate(ctx context.Context, name string) error {
+	exists := func() bool { return s.Meta.Image().Access().Secret(name) != nil }
+	if exists() {
+		return nil
+	}
+	if err := s.Fresh.Refresh(ctx); err != nil || exists() {
+		return err
+	}
+	_, _, err := s.Put(ctx, name, rand.Text())
+	if errcode.Is(err, errcode.SecretInUse) {
+		return s.Fresh.Refresh(ctx)
+	}
+	return err
 }
 
 // prepare validates a secret and selects its key.

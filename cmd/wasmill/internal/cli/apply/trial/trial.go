@@ -28,7 +28,9 @@ func WithBroker(ctx context.Context, a *env.Env, f func(*resource.Cluster) error
 	local := *a
 	local.UseTemporary(broker)
 	return resource.Connect(ctx, &local, func(c *resource.Cluster) error {
-		c.Temporary = true
+		if err := c.MakeTemporary(ctx); err != nil {
+			return err
+		}
 		return f(c)
 	})
 }
