@@ -86,6 +86,7 @@ func (r *run) create(n *node) {
 func (r *run) put(n *node, stages []*stage) {
 	var specs []client.Stage
 	for _, s := range stages {
+		r.uploadScript(s.module)
 		spec := client.Stage{Module: s.module, Config: []byte(s.config), OnError: s.onError, Decode: r.format.schema != nil && !s.undecoded}
 		spec.Encode = s.encode
 		if s.onError == client.OnErrorDeadLetter {

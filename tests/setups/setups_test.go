@@ -54,11 +54,13 @@ func setting(t *testing.T, name string, otherwise uint64) uint64 {
 	return n
 }
 
+const candidateSeeds = 200
+
 // coveringSeeds chooses a few of the first seeds that together have all kinds that any of those seeds has. The choice
 // changes only with the generator.
 func coveringSeeds(generate func(uint64) *setup) (seeds []uint64, covered map[string]bool) {
 	var candidates []*setup
-	for seed := range uint64(200) {
+	for seed := range uint64(candidateSeeds) {
 		candidates = append(candidates, generate(seed))
 	}
 	covered = map[string]bool{}
@@ -132,6 +134,7 @@ func TestEveryKind(t *testing.T) {
 			"lookup in a pipeline", "lookup in a view", "lookup in a derivation", "deleted row", "aborted row",
 			"rows in JSON", "rows in Avro", "rows in Protobuf", "encode as Avro", "encode as Protobuf",
 			"view of remote records", "derivation of remote records", "replay of remote records", "aborted records in the tier store",
+			"declared fields in JavaScript",
 		},
 	) {
 		if !covered[kind] {

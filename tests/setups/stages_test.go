@@ -62,9 +62,9 @@ func filterOut(s span) *stage {
 	}}
 }
 
-func hashStage(*generator, *node) *stage {
+func hashStage(g *generator, _ *node) *stage {
 	const key = "0123456789abcdef"
-	return &stage{module: "redact", config: `{"hash":["user"],"key":"` + key + `"}`, apply: func(_ *trial, m message) ([]message, outcome) {
+	return &stage{module: g.hashModule(), config: `{"hash":["user"],"key":"` + key + `"}`, apply: func(_ *trial, m message) ([]message, outcome) {
 		mac := hmac.New(sha256.New, []byte(key))
 		mac.Write([]byte(m.Event.User))
 		m.Event.User = hex.EncodeToString(mac.Sum(nil))
