@@ -123,6 +123,9 @@ type Stage struct {
 	Tables []string `json:"tables,omitempty"`
 	// DefaultGrace is the "grace" of an aggregate or join whose Config has none. It needs DefaultsVersion.
 	DefaultGrace string `json:"default_grace,omitempty"`
+	// GetsRows means that this stage and the later ones get the running totals of a derivation on events as rows. It needs
+	// DefaultsVersion.
+	GetsRows bool `json:"gets_rows,omitempty"`
 	// ID identifies a stage across the versions of a derivation. PutDerivation assigns one to each stateful stage.
 	ID string `json:"id,omitempty"`
 	// StateName is the name under which a stateful stage stores its state. PutDerivation assigns it and never reuses it

@@ -21,7 +21,9 @@ func (c Composition) Raise(source int, o Outcome) { c.raise(source, o) }
 // AddFault adds a fault, and raises the outcome of its source.
 func (c Composition) AddFault(f Fault) {
 	c.Faults = append(c.Faults, f)
-	c.raise(f.Source, f.Outcome)
+	if !f.Timer {
+		c.raise(f.Source, f.Outcome)
+	}
 	v := &c.Verdicts[f.Source]
 	v.Stage, v.Message, v.Failed = f.Stage, f.Message, f.Outcome == OutcomeFailed
 	v.Discarded = v.Discarded || f.Discarded || f.Paused

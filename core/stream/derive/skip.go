@@ -61,7 +61,7 @@ func (s *segment) waive(source int) (deadLetterTopic string, waived bool) {
 // A run on rows has stopped at its pause, so it cannot be continued.
 func (s *segment) waiveRefused(result *pipeline.Result) {
 	for i := range result.Faults {
-		if f := &result.Faults[i]; f.Paused && !f.Timer && !s.onRows() {
+		if f := &result.Faults[i]; f.Paused && !f.Timer && s.pipeline.Rows() == nil {
 			if topic, waived := s.waive(f.Source); waived && topic == "" {
 				result.Waive(f)
 			}

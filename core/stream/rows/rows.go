@@ -35,6 +35,8 @@ type Step struct {
 	Stages *pipeline.Pipeline
 	// Aggregate is the index of that stage among Stages, or -1.
 	Aggregate int
+	// Events means that the records are events, which the stages up to Aggregate get as they are. Only the groups are rows.
+	Events bool
 	// Tail means that the records are the lists that a head has sent.
 	Tail bool
 	// Assign is set in a head. It sets the Partition of each result to one of the shuffle topic.
@@ -43,7 +45,7 @@ type Step struct {
 	MaxListBytes int
 	// Input is the index of the source among those of the derivation. The rows of different inputs are distinct.
 	Input int
-	// Output is the topic that gets the rows' own results; empty if an aggregate gets them.
+	// Output is the topic that gets the results that are not routed. It is empty in a head whose tail has an aggregate.
 	Output string
 	// KeepsKeys says that each result of a row has that row's key, and KeepsGroups that each result of a group has the group's key.
 	// No two rows can then compete for a key, so their results need not be stored.
@@ -126,7 +128,15 @@ func (s *Step) Run(ctx context.Context, in pipeline.Input, out *pipeline.Result)
 	mark := r.state.Table.Mark()
 	r.store.begin(r.state.Table)
 	defer r.release()
-	if err = cmp.Or(r.apply(), r.store.err, r.state.Table.Err()); err != nil {
+	if s.Events {
+		err = r.totalEvents(pipeline.WithState(ctx, outer))
+	} else {
+		err = r.replaceRows()
+	}
+	if err == nil {
+		err = r.commit()
+	}
+	if err = cmp.Or(err, r.store.err, r.state.Table.Err()); err != nil {
 		r.state.Table.Rollback(mark)
 		return err
 	}
@@ -139,8 +149,8 @@ func (r *run) release() {
 	r.Step, r.ctx, r.in, r.state, r.position, r.store.table = nil, nil, pipeline.Input{}, pipeline.State{}, Position{}, nil
 }
 
-// apply takes the input through the phases.
-func (r *run) apply() (err error) {
+// replaceRows takes the input through the phases.
+func (r *run) replaceRows() (err error) {
 	switch {
 	case len(r.position.Reruns) > 0:
 		r.recall()
@@ -156,38 +166,43 @@ func (r *run) apply() (err error) {
 	if err == nil && !r.Tail {
 		r.rows, err = r.transform(r.rows, 0, before)
 	}
-	if err == nil && r.Assign != nil {
-		r.send()
-	} else if err == nil {
-		err = r.finish()
-	}
 	if err != nil {
 		return err
 	}
+	if r.Assign != nil {
+		r.send()
+		return nil
+	}
+	if r.Aggregate >= 0 {
+		err = r.total()
+	}
+	if err == nil {
+		w := writer{run: r, unique: r.KeepsKeys, routesOnly: r.Aggregate >= 0, checked: !r.Tail && before > 0}
+		err = w.write(r.rows)
+	}
+	if err != nil || r.Aggregate < 0 {
+		return err
+	}
+	return r.replaceGroups()
+}
+
+// replaceGroups takes the changed groups through the stages after aggregate, and writes their results.
+func (r *run) replaceGroups() (err error) {
+	if r.groups, err = r.transform(r.groups, r.Aggregate+1, r.Stages.StageCount()); err != nil {
+		return err
+	}
+	w := writer{run: r, unique: r.KeepsGroups, checked: r.Aggregate+1 < r.Stages.StageCount()}
+	return w.write(r.groups)
+}
+
+// commit stores the entries.
+func (r *run) commit() error {
 	if r.store.flush(); r.store.written > maxRunBytes && r.in.MaySplit && len(r.in.Records) > 1 {
 		return pipeline.ErrSplit
 	} else if r.store.written > maxRunBytes {
 		r.pause(0, fmt.Sprintf("the row would change more than %d bytes of state; give it fewer or smaller results", maxRunBytes))
 	}
 	return nil
-}
-
-// finish runs the phases that follow the shuffle, if there is one.
-func (r *run) finish() (err error) {
-	if r.Aggregate >= 0 {
-		if err := r.total(); err != nil {
-			return err
-		}
-		if r.groups, err = r.transform(r.groups, r.Aggregate+1, r.Stages.StageCount()); err != nil {
-			return err
-		}
-	}
-	rows := writer{run: r, unique: r.KeepsKeys, routesOnly: r.Aggregate >= 0, checked: !r.Tail && r.Stages.StageCount() > 0}
-	if err := rows.write(r.rows); err != nil {
-		return err
-	}
-	groups := writer{run: r, unique: r.KeepsGroups, checked: r.Aggregate+1 < r.Stages.StageCount()}
-	return groups.write(r.groups)
 }
 
 // takes reports whether the state and the results include an input record.

@@ -43,7 +43,7 @@ func (s *Scanner) Next(ctx context.Context, step *Step, table *state.Table) (tic
 	defer tables.close()
 	s.store.begin(table)
 	found, tickBytes := map[id]bool{}, 0
-	for visits := 0; visits < maxVisits && !s.Done() && len(ticks) < maxTicks; visits++ {
+	for visits := 0; visits < maxVisits && !s.Done() && len(ticks) <= maxTicks; visits++ {
 		row, stored := s.visit()
 		if stored == nil || found[row] {
 			continue

@@ -2,6 +2,7 @@ package rows
 
 import (
 	"bytes"
+	"context"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/record"
@@ -46,7 +47,15 @@ func (r *run) total() error {
 			r.addFault(f)
 		}
 	}
-	r.collectGroups(p)
+	groups := groupList{run: r}
+	for _, e := range p.result.Own {
+		// With on_invalid=keep, aggregate passes a record on that it has not used.
+		if at := p.changes[e.Source]; len(e.Headers) == 0 {
+			total := *e.Record
+			total.Timestamp = r.rows[at].row.Timestamp
+			groups.add(at, r.rows[at].source, &total)
+		}
+	}
 	return nil
 }
 
@@ -110,35 +119,76 @@ func (r *run) withdrawRefused(p *phase) (found bool) {
 	return found
 }
 
-// collectGroups makes a change of the last result that each row causes in each group.
-func (r *run) collectGroups(p *phase) {
-	var indexes map[id]int // of the groups of one row, once it has many
-	first, last := 0, -1   // the first group of the row at hand, and that row
-	for _, e := range p.result.Own {
-		at := p.changes[e.Source]
-		if len(e.Headers) > 0 || !r.takes(r.rows[at].source) { // on_invalid=keep has passed the record itself
-			continue
+// totalEvents runs the stages up to aggregate as any derivation on events does, and makes a change of each running total.
+func (r *run) totalEvents(ctx context.Context) error {
+	in, result := r.in, &r.phases[1].result
+	if in.To = r.Aggregate + 1; r.in.Leave != nil {
+		in.Leave = func(l *pipeline.Leaving) error {
+			if l.Topic == "" {
+				return nil
+			}
+			return r.in.Leave(l)
 		}
-		if at != last {
-			first, last, indexes = len(r.groups), at, nil
-		}
-		c := change{source: r.rows[at].source, row: *e.Record}
-		c.row.Timestamp = r.rows[at].row.Timestamp
-		own := r.groups[first:]
-		if n := len(own) - 1; n >= 0 && bytes.Equal(own[n].row.Key, c.row.Key) {
-			own[n].row = c.row
-			continue
-		}
-		c.origin.id = newID(kindGroup, c.row.Key)
-		if len(own) == 2 && indexes == nil {
-			indexes = map[id]int{own[0].origin.id: 0, own[1].origin.id: 1}
-		}
-		if n, found := indexes[c.origin.id]; found {
-			own[n].row = c.row
-			continue
-		} else if indexes != nil {
-			indexes[c.origin.id] = len(own)
-		}
-		r.groups = append(r.groups, c)
 	}
+	if err := r.Stages.Run(ctx, in, result); err != nil {
+		return err
+	}
+	r.out.Routed, r.out.Lookups = append(r.out.Routed, result.Routed...), append(r.out.Lookups, result.Lookups...)
+	for _, f := range result.Faults {
+		if r.takes(f.Source) {
+			r.addFault(f)
+		}
+	}
+	for source := range in.Records {
+		r.out.Raise(source, min(result.Outcome(source), pipeline.OutcomeAbsorbed))
+	}
+	for _, e := range result.Routed {
+		r.out.Raise(e.Source, pipeline.OutcomeStored)
+	}
+	groups := groupList{run: r}
+	for _, e := range result.Own {
+		total := *e.Record
+		if total.Key == nil { // a table has no row without a key
+			total.Key = []byte{}
+		}
+		groups.add(e.Source, e.Source, &total)
+	}
+	return r.replaceGroups()
+}
+
+// groupList adds the results of aggregate to run.groups. Of those that have one cause and one group, it keeps the last.
+type groupList struct {
+	*run
+	cause   int        // plus 1
+	first   int        // the index of that cause's first group
+	indexes map[id]int // of its groups; nil while it has at most two
+}
+
+// add takes a result. The results of one cause must be adjacent.
+func (l *groupList) add(cause, source int, total *record.Record) {
+	if !l.takes(source) {
+		return
+	}
+	if cause+1 != l.cause {
+		l.cause, l.first, l.indexes = cause+1, len(l.groups), nil
+	}
+	own := l.groups[l.first:]
+	for i := 0; i < len(own) && l.indexes == nil; i++ {
+		if bytes.Equal(own[i].row.Key, total.Key) {
+			own[i].row = *total
+			return
+		}
+	}
+	group := newID(kindGroup, total.Key)
+	if at, found := l.indexes[group]; found {
+		own[at].row = *total
+		return
+	}
+	if len(own) == 2 {
+		l.indexes = map[id]int{own[0].origin.id: 0, own[1].origin.id: 1}
+	}
+	if l.indexes != nil {
+		l.indexes[group] = len(own)
+	}
+	l.groups = append(l.groups, change{source: source, row: *total, origin: origin{id: group}})
 }

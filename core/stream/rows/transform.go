@@ -71,7 +71,7 @@ func (r *run) transform(changes []change, from, to int) ([]change, error) {
 			changes[at].results = p.results[i : i+1 : i+1]
 		}
 	} else if err = p.run(p.asked.observe(r.ctx, r), r, changes, [2]int{from, to}, r.leaving(changes, to, keepsKeys)); err == nil {
-		r.collect(p, changes)
+		r.collect(p, changes, to != r.Aggregate)
 	}
 	if err == nil && r.Assign != nil {
 		err = r.assign(p, changes)
@@ -99,7 +99,8 @@ func (r *run) leaving(changes []change, to int, keepsKeys bool) func(*pipeline.L
 }
 
 // collect turns the output of the stages into results. A row with a fault has none, and a record without a value is none.
-func (r *run) collect(p *phase, changes []change) {
+// last says that the results which are not routed go to the output.
+func (r *run) collect(p *phase, changes []change, last bool) {
 	out := &p.result
 	r.out.Lookups = append(r.out.Lookups, out.Lookups...)
 	for _, f := range out.Faults {
@@ -120,7 +121,7 @@ func (r *run) collect(p *phase, changes []change) {
 			e.Source = c.source
 			r.out.Routed = append(r.out.Routed, e)
 		case e.Value != nil && out.Outcome(e.Source) < pipeline.OutcomeDeadLettered:
-			if e.Topic == r.Output && e.Partition == abi.ByKey { // a route to the output names the same rows
+			if last && e.Topic == r.Output && e.Partition == abi.ByKey { // a route to the output names the same rows
 				e.Topic = ""
 			}
 			p.results = append(p.results, result{Record: e.Record, topic: e.Topic, partition: e.Partition})

@@ -13,6 +13,7 @@ type Stage struct {
 	*builtin.Traits
 	Stateful  bool
 	KeepsKeys bool // see metadata.Stage
+	GetsRows  bool // see metadata.Stage
 	KeyValues bool // see builtin.ComparesKeyValues
 	// RoutesRows is set if the stage routes to a compacted topic. Only Order needs it.
 	RoutesRows bool
@@ -73,6 +74,9 @@ func Analyze(stages []Stage, rekeyed bool) (g metadata.Grouping, certain bool) {
 				g.By = ""
 			}
 			g.Regroups, byKey, known = g.Regroups || regroups, true, false
+		}
+		if s.GetsRows && !keepAllKeys(stages[i:]) { // one partition decides between the groups that get the same key
+			g.By, g.Regroups, certain = "", true, true
 		}
 		if !s.Is(builtin.EmitsState) && !s.keepsKeys() { // the key of their outputs is the group
 			byKey, known = false, known || s.Is(builtin.SetsKeys)

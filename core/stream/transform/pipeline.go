@@ -34,7 +34,7 @@ type Pipeline struct {
 
 	tables       *bindings     // of the stages of run
 	partitioning *Partitioning // nil outside a derivation
-	rows         *rows.Step    // nil unless a derivation reads rows
+	rows         *rows.Step    // nil unless stages get rows
 
 	encodesInput bool // see Spec.encodesInput
 	sharesParse  bool // see compiled

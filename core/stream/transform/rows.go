@@ -16,7 +16,7 @@ import (
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
-// Rows returns nil unless the pipeline is a loaded one of a derivation on rows.
+// Rows returns nil unless the pipeline is a loaded one whose stages get rows.
 func (p *Pipeline) Rows() *rows.Step { return p.rows }
 
 // WatchTables returns a watcher of the pipeline's tables, of which there must be some. The caller closes it.
@@ -55,9 +55,11 @@ func (l *Loader) rowStep(spec Spec, c compiled, by *Partitioning) *rows.Step {
 	}
 	before := c.steps
 	if at := slices.IndexFunc(c.steps, func(s step) bool { return s.Is(builtin.Aggregates) }); at >= 0 {
-		before, s.KeepsGroups, s.Output = c.steps[:at], c.steps[at+1:].keepKeys(), ""
-		if from <= at && at < to {
+		before, s.KeepsGroups = c.steps[:at], c.steps[at+1:].keepKeys()
+		if at < to {
 			s.Aggregate = at - from
+		} else {
+			s.Output = ""
 		}
 	}
 	s.KeepsKeys = before.keepKeys() && len(spec.Inputs) == 0
@@ -71,6 +73,16 @@ func (l *Loader) rowStep(spec Spec, c compiled, by *Partitioning) *rows.Step {
 		s.OpenTables = c.tables.openForRows
 	}
 	return s
+}
+
+// totalsStep describes the compiled stages of a derivation on events. It returns nil unless one of them gets rows.
+func totalsStep(spec Spec, c compiled) *rows.Step {
+	from, to := spec.part()
+	at := slices.IndexFunc(spec.Stages[from:to], func(s metadata.Stage) bool { return s.GetsRows })
+	if at < 1 {
+		return nil
+	}
+	return &rows.Step{Stages: c.run, Events: true, Aggregate: at - 1, Output: spec.Output, KeepsGroups: c.steps[from+at:].keepKeys()}
 }
 
 // rowKeys implements rows.Keys.

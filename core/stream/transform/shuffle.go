@@ -123,7 +123,7 @@ func (l *Loader) ShuffleStages(ctx context.Context, image *metadata.Image, stage
 func shuffleStages(all steps) []shuffle.Stage {
 	stages := make([]shuffle.Stage, len(all))
 	for i, s := range all {
-		stages[i] = shuffle.Stage{Traits: s.stored, Stateful: s.StateName != "", KeepsKeys: s.KeepsKeys, KeyValues: s.keyValues}
+		stages[i] = shuffle.Stage{Traits: s.stored, Stateful: s.StateName != "", KeepsKeys: s.KeepsKeys, GetsRows: s.GetsRows, KeyValues: s.keyValues}
 	}
 	return stages
 }
