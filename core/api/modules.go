@@ -90,6 +90,12 @@ type DryRun struct {
 	RecordTopics []string `json:"record_topics,omitempty" schema:"nullable"`
 	// Afterwards, repeat the records for this many milliseconds, and return bench. Not with inputs.
 	BenchMS int `json:"bench_ms,omitempty" schema:"nullable min=0 max=10000"`
+	// As in a derivation; by default, what a new one with this stage, or with stages, would read. On rows, tombstones are
+	// dropped, and so is a record for the first stage if a later one has its key.
+	Reads string `json:"reads,omitempty" schema:"nullable empty enum=rows|events"`
+	// All stages of the derivation in a chain of dry runs. They only decide the default of reads. A module that is not
+	// stored counts as the built-in plugin of its name, or else as a stateless module.
+	Stages []Stage `json:"stages,omitempty" schema:"nullable"`
 }
 
 // Plugin describes a built-in plugin.

@@ -19,11 +19,25 @@ func (r *report) checkDerivations(ctx context.Context, s Source) error {
 		r.examineStages(p, "", d.Failures)
 		r.examineAccount(p, d.Account, d.DiscardedRecord, !d.Paused) // the acknowledgement is a resume
 		r.examineLate(ctx, s, p, d)
-		if d.SplitGroups {
-			r.warn(p, strings.Join(d.Warnings, "; "), "'wasmill derive replay "+d.Name+"' deletes its state and processes topic "+d.Topic+" again.")
-		}
+		r.examineReading(p, d)
 	}
 	return err
+}
+
+// MisreadRows describes a derivation with api.Derivation.MisreadsRows.
+const MisreadRows = "it reads rows or running totals as events, so a changed or deleted one leaves a wrong result"
+
+// examineReading reports a derivation whose results are wrong because of how it reads or groups its records.
+func (r *report) examineReading(p problem, d api.Derivation) {
+	rebuild := "'wasmill derive rebuild " + d.Name + "' computes its results from the current rows."
+	switch {
+	case d.MisreadsRows:
+		r.warn(p, MisreadRows, rebuild+" If each record is meant to count, set 'reads: events' (--reads events).")
+	case d.SplitGroups && d.Reads == api.ReadsRows:
+		r.warn(p, strings.Join(d.Warnings, "; "), rebuild)
+	case d.SplitGroups:
+		r.warn(p, strings.Join(d.Warnings, "; "), "'wasmill derive replay "+d.Name+"' deletes its state and processes topic "+d.Topic+" again.")
+	}
 }
 
 func (r *report) examinePause(p problem, d api.Derivation) {

@@ -18,6 +18,8 @@ type DryRun struct {
 	SchemaID        int
 	Tables          []string
 	Inputs          []byte // JSON; nil for none
+	Stages          []byte // JSON; nil for none
+	Reads           string
 	RecordTopics    []string
 	BenchMS         int
 	Text            bool
@@ -26,8 +28,8 @@ type DryRun struct {
 }
 
 // ReadDryRun reads {"topic","partition","place","config","on_error","dead_letter_topic","limits","output","decode",
-// "encode","schema_id","tables","inputs","record_topics","bench_ms","position","text","script","language","plugin","records"}.
-// Otherwise it is like Read.
+// "encode","schema_id","tables","inputs","record_topics","bench_ms","position","text","script","language","plugin","reads",
+// "stages","records"}. Otherwise it is like Read.
 func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 	r.begin(body)
 	s, d, seen := &r.scan, DryRun{}, map[string]bool{}
@@ -70,6 +72,10 @@ func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 			err = unmarshalValue(s, &d.Tables, at, "tables must be a list of topic names")
 		case "inputs":
 			d.Inputs, _, err = s.anyValue()
+		case "stages":
+			d.Stages, _, err = s.anyValue()
+		case "reads":
+			d.Reads, err = s.stringOrNull()
 		case "record_topics":
 			err = unmarshalValue(s, &d.RecordTopics, at, "record_topics must be a list of topic names")
 		case "bench_ms":

@@ -70,6 +70,7 @@ type Traits struct {
 	UsesWholeValue bool // it stores the whole value, or looks it up
 	KeepsInvalid   bool // a value that it cannot read passes unchanged
 	Undescribed    bool // Value and Copies do not account for one of its settings, which could hide a copy
+	UnwrapsChanges bool // it takes the rows out of the change events of a database
 	Drops          bool // one of its settings is "drop", so it can omit a record without an error
 	ExpectsRows    bool // it keeps the records that have a row; for a deny list, no row is the usual result
 	TextRows       bool // it copies a row as one string

@@ -148,10 +148,11 @@ function Bench({ topic, place, url, pipeline, saved, onSaved }: BenchProps) {
     inputs?.map((input) => input.topic) ?? [topic.name],
     !pipeline?.name && Boolean(pipeline?.stages.length),
   );
+  const reads = pipeline?.reads_by_default && !pipeline.misreads_rows ? undefined : pipeline?.reads;
   const input = useMemo(() => {
     const adapted = forPlace(newDerivation ? forNewDestination(stages) : stages, place, proposed);
-    return { topic: topic.name, place, inputs, output, stages: adapted, samples, retries };
-  }, [topic.name, place, inputs, output, newDerivation, proposed, stages, samples, retries]);
+    return { topic: topic.name, place, inputs, output, reads, stages: adapted, samples, retries };
+  }, [topic.name, place, inputs, output, reads, newDerivation, proposed, stages, samples, retries]);
   const state = usePreview(input);
 
   const intentOf = (kind: Intent["kind"]): Intent => ({

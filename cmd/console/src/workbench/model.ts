@@ -41,6 +41,7 @@ export interface Pipeline {
   idle_timeout_ms?: number;
   reads?: string;
   reads_by_default?: boolean;
+  misreads_rows?: boolean;
   /** Of a view. */
   hidden_rows?: string;
   paused?: boolean;

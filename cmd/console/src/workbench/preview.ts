@@ -54,6 +54,8 @@ export interface PreviewInput {
   inputs?: DerivationInput[];
   /** The output topic of a derivation. */
   output?: string;
+  /** The reading of a derivation that has one. Without it, the broker chooses as for a new derivation. */
+  reads?: string;
   stages: Stage[];
   samples: Sample[];
 }
@@ -166,8 +168,18 @@ function takeBatch(outcomes: Outcome[], severalInputs: boolean): Batch {
   return inTimeOrder(batch, ({ outcome, record }) => [outcome.sample.partition, timeOf(record)]);
 }
 
+/** A stage as far as the reading of its derivation depends on it. */
+function outline({ module, source, config, options: { on_error, dead_letter_topic, routes, tables } }: Stage): object {
+  return {
+    module: source.kind === "plugin" ? source.plugin : module,
+    version: source.kind === "module" ? source.version : undefined,
+    config: config.trim() === "" ? undefined : (JSON.parse(config) as unknown),
+    ...{ on_error, dead_letter_topic, routes, tables },
+  };
+}
+
 function dryRun(
-  { topic, place, inputs, output, stages }: PreviewInput,
+  { topic, place, inputs, output, reads, stages }: PreviewInput,
   stage: Stage,
   batch: Batch,
 ): Promise<DryRunResult> {
@@ -186,6 +198,7 @@ function dryRun(
     topic,
     inputs,
     record_topics: inputs && batch.map(({ outcome }) => outcome.sample.topic),
+    ...(place === "derivation" && { reads, stages: stages.map(outline) }),
   };
   return request(path`/v1/modules/${stage.module}/dry-run`, {
     query: { version: source.kind === "module" ? source.version : undefined },

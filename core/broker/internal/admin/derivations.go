@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/api/health"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
@@ -94,16 +95,7 @@ func (svc *Derivations) DerivationCommand(
 	if err := svc.prepareInputs(ctx, &command); err != nil {
 		return command, err
 	}
-	trial := transform.Spec{
-		Name: command.Topic, Place: abi.PlaceDerivation, Topic: command.Topic, Output: spec.Output, Stages: stages, Inputs: command.Inputs,
-	}
-	if err := svc.Transforms.checkStages(ctx, trial); err != nil {
-		return command, err
-	}
-	if command.Stateful, err = svc.statefulModules(ctx, command); err != nil {
-		return command, err
-	}
-	if err := svc.chooseReading(ctx, &command); err != nil {
+	if err := svc.checkDefinition(ctx, &command); err != nil {
 		return command, err
 	}
 	if err := svc.fillTimeDefaults(ctx, &command); err != nil {
@@ -120,6 +112,22 @@ func (svc *Derivations) DerivationCommand(
 	}
 	svc.restartTotals(ctx, &command)
 	return command, nil
+}
+
+// checkDefinition is Transforms.checkStages with the derivation's reading. It sets c.Stateful, c.Reading and c.Rows.
+func (svc *Derivations) checkDefinition(ctx context.Context, c *metadata.PutDerivation) (err error) {
+	trial := transform.Spec{Name: c.Topic, Place: abi.PlaceDerivation, Topic: c.Topic, Output: c.Output, Stages: c.Stages, Inputs: c.Inputs}
+	if err := svc.Transforms.pinStages(ctx, trial); err != nil {
+		return err
+	}
+	if c.Stateful, err = svc.statefulModules(ctx, *c); err == nil {
+		err = svc.chooseReading(ctx, c)
+	}
+	if trial.Rows = c.Rows != nil; err != nil { // the compiler has the better message for a module that cannot be loaded
+		trial.Pinned = true
+		return cmp.Or(svc.Transforms.Loader.Check(ctx, trial), err)
+	}
+	return svc.Transforms.checkPinned(ctx, trial)
 }
 
 // prepareInputs checks the topics of a derivation with several inputs, and makes the first its Topic.
@@ -307,6 +315,9 @@ func (svc *Derivations) describeDerivation(ctx context.Context, m *metadata.Deri
 		info.Warnings, info.SplitGroups = []string{text}, certain
 	} else if svc.SplitKeys.Found(image, image.Derivation(m.Name)) {
 		info.Warnings, info.SplitGroups = []string{splitWarning(m)}, true
+	}
+	if info.MisreadsRows = svc.Topics.groupings(image).misreads(ctx, image.Derivation(m.Name)); info.MisreadsRows {
+		info.Warnings = append(info.Warnings, health.MisreadRows)
 	}
 	if text := svc.Topics.groupings(image).RetimingWarning(ctx, m); text != "" {
 		info.Warnings = append(info.Warnings, text)

@@ -82,15 +82,30 @@ func (svc *Modules) dryRun(
 	if err != nil {
 		return nil, err
 	}
-	if len(req.Inputs) > 0 || len(req.RecordTopics) > 0 {
-		return svc.dryRunInputs(ctx, loader, spec, &req, checks)
+	rows, err := req.readsRows(ctx, loader, spec)
+	if err != nil {
+		return nil, err
 	}
-	trial, err := svc.openTrial(ctx, loader, spec, false)
+	run := svc.dryRunSpec
+	if rows {
+		run = svc.dryRunRows
+	}
+	done, err := run(ctx, loader, spec, req, checks)
 	// A write pipeline is the default place. With encode=destination, only its destination has been authorized.
 	if errors.Is(err, pipeline.ErrStatePlace) && spec.Place == abi.PlaceWrite && metadata.EncodeFormat(req.Encode) != metadata.EncodeDestination {
 		req.Place = "derivation"
 		return svc.dryRun(ctx, loader, stage, req, checks)
 	}
+	return done, err
+}
+
+func (svc *Modules) dryRunSpec(
+	ctx context.Context, loader *transform.Loader, spec TrialSpec, req DryRunRequest, checks DryRunChecks,
+) (*DryRunResult, error) {
+	if len(req.Inputs) > 0 || len(req.RecordTopics) > 0 {
+		return svc.dryRunInputs(ctx, loader, spec, &req, checks)
+	}
+	trial, err := svc.openTrial(ctx, loader, spec, false)
 	if err != nil {
 		return nil, err
 	}

@@ -32,6 +32,9 @@ type DryRunRequest struct {
 	RecordTopics     []string
 	RecordPartitions []int32
 	BenchMS          int // as in api.DryRun
+	// Reads and Stages are as in api.DryRun.
+	Reads  string
+	Stages []api.Stage
 }
 
 // Destination returns the topic of the records that the stage does not route.

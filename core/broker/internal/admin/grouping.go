@@ -75,14 +75,19 @@ func (g groupings) routes(s metadata.Stage, plugin, output string) (topics []flo
 
 // stored analyzes the current version of a derivation.
 func (g groupings) stored(ctx context.Context, d *metadata.Derivation) (analysis, error) {
+	return g.analyze(ctx, d.Sources(), d.Output, d.Stages, g.statefulIn(ctx, d))
+}
+
+// statefulIn returns a function that reports whether a stage of a derivation keeps state.
+func (g groupings) statefulIn(ctx context.Context, d *metadata.Derivation) func(metadata.Stage) bool {
 	predatesIDs := d.KeepsState(g.Image) && !slices.ContainsFunc(d.Stages, func(s metadata.Stage) bool { return s.StateName != "" })
-	return g.analyze(ctx, d.Sources(), d.Output, d.Stages, func(s metadata.Stage) bool {
+	return func(s metadata.Stage) bool {
 		if !predatesIDs {
 			return s.StateName != ""
 		}
 		stateful, _ := g.Loader.KeepsState(ctx, g.Image.Module(s.Module, s.Version)) // the derivation reports the error
 		return stateful
-	})
+	}
 }
 
 // split reports whether the groups of a derivation may span partitions, and whether that is certain.
@@ -130,6 +135,9 @@ func (g groupings) unordered(ctx context.Context, d *metadata.Derivation) bool {
 
 // warning describes groups that span partitions, or rows that are out of order; it is empty if there are none.
 func (g groupings) warning(ctx context.Context, d *metadata.Derivation) (text string, certain bool) {
+	if g.splitsRows(ctx, d) {
+		return "a change upstream has moved keys to other partitions, so a row may not replace its older version; rebuild the derivation", true
+	}
 	may, certain := g.split(ctx, d)
 	if !certain && g.unordered(ctx, d) {
 		return "rows with new keys go to a compacted topic in the order in which they arrive, so an older row can replace a newer one; " +

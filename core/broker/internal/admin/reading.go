@@ -12,90 +12,208 @@ import (
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
+// definition is a stored or proposed derivation, as far as its reading depends on it.
+type definition struct {
+	name, output string
+	sources      []string
+	stages       []describedStage
+}
+
 // chooseReading sets c.Reading, which is what the user has named so far, and c.Rows. It follows the assignment of c.Stateful.
+//
+// An update keeps the stored reading, or the stored misreading. To get the reading and the grouping of a new derivation for one
+// that exists, as a rebuild does, call DerivationCommand on an image without it.
 func (svc *Derivations) chooseReading(ctx context.Context, c *metadata.PutDerivation) error {
 	g := svc.Topics.groupings(svc.Transforms.Loader.Image())
-	old := g.Image.Derivation(c.Name)
-	stages, err := g.Image.ResolveStages(abi.PlaceDerivation, c.Topic, c.Stages)
+	d, err := g.proposed(ctx, c)
 	if err != nil {
 		return err
-	}
-	described, err := g.Loader.ShuffleStages(ctx, g.Image, stages)
-	if err != nil {
-		return err
-	}
-	for i, s := range stages {
-		described[i].Stateful = slices.Contains(c.Stateful, metadata.ModuleRef(s.Module, s.Version))
-		if described[i].SetsRows {
-			return errcode.New(errcode.InvalidPipeline, "derivation %s: stage %d has the setting rows, which only the broker sets; "+
-				"remove it, and set reads to rows", c.Name, i)
-		}
 	}
 	if !svc.Meta.Image().Upgraded() {
-		if c.Reading == metadata.ReadsRows {
-			return errcode.New(errcode.UnsupportedVersion, "derivation %s: reading rows needs format version %d; finish the upgrade first",
-				c.Name, metadata.KnownVersion)
-		}
-		if c.Reading == metadata.ReadsEvents {
+		switch c.Reading {
+		case metadata.ReadsRows:
+			return refuseBeforeUpgrade("derivation "+c.Name, "reads=rows")
+		case metadata.ReadsEvents:
 			c.Reading = ""
 		}
 		return nil
 	}
+	old := g.Image.Derivation(c.Name)
 	if c.Reading == "" && old != nil {
 		c.Reading = old.Reading
 	}
-	if c.Reading != metadata.ReadsRows {
-		return nil
+	if c.Reading == "" && !g.misreads(ctx, old) {
+		c.Reading, err = defaultReading(d.stages, g.surroundings(ctx, d))
 	}
-	if err := g.checkOnRows(c, stages, described); err != nil {
+	if err == nil && c.Reading == metadata.ReadsRows {
+		c.Rows, err = g.groupRows(ctx, d, c.Inputs)
+	}
+	if err != nil {
 		return errcode.New(errcode.InvalidPipeline, "derivation %s: %w", c.Name, err)
 	}
-	rows := shuffle.AnalyzeRows(described)
-	rows.Scattered = old != nil && old.Strays == metadata.StraysFound ||
-		slices.ContainsFunc(c.Sources(), func(topic string) bool { return g.Scattered(ctx, topic) })
-	c.Rows = &rows
 	return nil
 }
 
-// checkOnRows refuses a derivation that cannot read rows. stages are those of c, resolved.
-func (g groupings) checkOnRows(c *metadata.PutDerivation, stages []metadata.Stage, described []shuffle.Stage) error {
-	if err := shuffle.CheckRows(described); err != nil {
-		return err
+func (g groupings) proposed(ctx context.Context, c *metadata.PutDerivation) (d definition, _ error) {
+	resolved, err := g.Image.ResolveStages(abi.PlaceDerivation, c.Topic, c.Stages)
+	if err != nil {
+		return d, err
 	}
-	if err := shuffle.CheckInputs(described, c.Inputs); err != nil {
-		return err
-	}
-	if table := g.ownTable(c.Name, c.Output, stages, described); table != "" {
-		return fmt.Errorf("its results reach its own lookup table %s, so they would change without end on rows; set reads to events", table)
-	}
-	head := stages[:shuffle.AnalyzeRows(described).Stage]
-	for _, topic := range c.Sources() {
-		if t := g.Image.Topic(topic); t != nil && t.Link != nil && slices.ContainsFunc(head, readsTables) {
-			return fmt.Errorf("topic %s is linked, so its rows cannot follow a lookup table; derive a local copy first", topic)
+	stages, err := g.describe(ctx, resolved)
+	for i, s := range stages {
+		stages[i].Stateful = slices.Contains(c.Stateful, metadata.ModuleRef(s.stored.Module, s.stored.Version))
+		if s.SetsRows {
+			return d, errcode.New(errcode.InvalidPipeline, "derivation %s: stage %d has the setting rows, which only the broker sets; "+
+				"remove it, and set reads to rows", c.Name, i)
 		}
 	}
-	return nil
+	return definition{c.Name, c.Output, c.Sources(), stages}, err
 }
 
-func readsTables(s metadata.Stage) bool { return len(s.Tables) > 0 }
+// storedStages returns nil if a module is unavailable, which the derivation reports.
+func (g groupings) storedStages(ctx context.Context, d *metadata.Derivation) []describedStage {
+	stages, _ := g.describe(ctx, d.Stages)
+	stateful := g.statefulIn(ctx, d)
+	for i, s := range stages {
+		stages[i].Stateful = stateful(s.stored)
+	}
+	return stages
+}
+
+// misreads reports whether a derivation, which may be nil, reads events by default although a new one would not.
+func (g groupings) misreads(ctx context.Context, m *metadata.Derivation) bool {
+	if m == nil || m.Reading != "" || !g.Image.Upgraded() {
+		return false
+	}
+	d := definition{m.Name, m.Output, m.Sources(), g.storedStages(ctx, m)}
+	if !slices.ContainsFunc(d.stages, describedStage.needsOldRow) {
+		return false
+	}
+	reading, err := defaultReading(d.stages, g.surroundings(ctx, d))
+	return reading == metadata.ReadsRows || err != nil
+}
+
+// groupRows refuses a derivation that cannot read rows.
+func (g groupings) groupRows(ctx context.Context, d definition, inputs []metadata.Input) (*metadata.RowGrouping, error) {
+	traits := traitsOf(d.stages)
+	if err := shuffle.CheckRows(traits); err != nil {
+		return nil, err
+	}
+	if err := shuffle.CheckInputs(traits, inputs); err != nil {
+		return nil, err
+	}
+	if table := g.ownTable(d); table != "" {
+		return nil, fmt.Errorf("its results reach its own lookup table %s, so on rows they could change without end; set reads to events", table)
+	}
+	rows := shuffle.AnalyzeRows(traits)
+	for _, topic := range d.sources {
+		if t := g.Image.Topic(topic); t != nil && t.Link != nil && slices.ContainsFunc(d.stages[:rows.Stage], describedStage.readsTables) {
+			return nil, fmt.Errorf("topic %s is linked, so its rows cannot follow a lookup table; "+
+				"derive a local copy first, or set reads to events", topic)
+		}
+		rows.Scattered = rows.Scattered || g.Scattered(ctx, topic)
+	}
+	return &rows, nil
+}
+
+// splitsRows reports whether a change upstream has given a derivation on rows the versions of a row in several partitions.
+func (g groupings) splitsRows(ctx context.Context, d *metadata.Derivation) bool {
+	return d != nil && d.OnRows() && (d.Shuffle == nil || d.Shuffle.By != "") && slices.ContainsFunc(d.Sources(), func(topic string) bool {
+		return g.Image.Topic(topic).Partitions > 1 && g.Scattered(ctx, topic)
+	})
+}
+
+func (g groupings) surroundings(ctx context.Context, d definition) surroundings {
+	return surroundings{
+		sourceHoldsRows: g.holdRows(ctx, d.sources, map[string]bool{}),
+		fillsTable:      g.reachTable(ctx, d.name, g.destinations(d)),
+		readsOwnResults: g.ownTable(d) != "",
+	}
+}
+
+// destinations returns the output and the named routes.
+func (g groupings) destinations(d definition) []flow.Node {
+	topics := []flow.Node{flow.Topic.Named(d.output)}
+	for _, s := range d.stages {
+		topics = append(topics, g.routes(s.stored, s.Plugin, d.output)...)
+	}
+	return topics
+}
+
+// holdRows reports whether each of some topics is compacted, or gets only rows from the flow. known has the earlier results.
+func (g groupings) holdRows(ctx context.Context, topics []string, known map[string]bool) bool {
+	for _, name := range topics {
+		if _, seen := known[name]; !seen {
+			known[name] = false // in a cycle
+			t := g.Image.Topic(name)
+			known[name] = t != nil && (t.Compacted() || g.getsRows(ctx, name, known))
+		}
+		if !known[name] {
+			return false
+		}
+	}
+	return true
+}
+
+func (g groupings) getsRows(ctx context.Context, topic string, known map[string]bool) (some bool) {
+	if p := g.Image.Pipeline(topic); p != nil {
+		if stages, _ := g.describe(ctx, p.Stages); originatesRows(stages) { // the pipeline reports an unavailable module
+			return true
+		} else if !passesRows(stages) {
+			return false
+		}
+	}
+	for _, e := range g.Graph.Writers(topic) {
+		if e.Possible || e.From == flow.Pipeline.Named(topic) {
+			continue
+		}
+		if e.From.Kind != flow.Derivation || e.Kind == flow.DeadLetter || !g.writesRows(ctx, g.Image.Derivation(e.From.Name), known) {
+			return false
+		}
+		some = true
+	}
+	return some
+}
+
+func (g groupings) writesRows(ctx context.Context, d *metadata.Derivation, known map[string]bool) bool {
+	stages := g.storedStages(ctx, d)
+	if d.Reading == metadata.ReadsEvents { // its input is no table, but its totals are
+		return slices.ContainsFunc(stages, describedStage.keepsTotals) && originatesRows(stages)
+	}
+	return d.OnRows() || originatesRows(stages) || stages != nil && passesRows(stages) && g.holdRows(ctx, d.Sources(), known)
+}
+
+// reachTable reports whether one of the topics that a derivation writes to is compacted, or is read as rows.
+func (g groupings) reachTable(ctx context.Context, writer string, topics []flow.Node) bool {
+	readsRows := func(e flow.Edge) bool {
+		return e.Kind == flow.Read && e.To.Kind == flow.Derivation && e.To.Name != writer && g.Image.Derivation(e.To.Name).OnRows()
+	}
+	copies := func(e flow.Edge) bool { // such a reader passes a missing tombstone on, and is not at fault
+		if e.To.Kind != flow.Derivation {
+			return e.Kind == flow.Records && !g.Image.Topic(e.To.Name).Compacted()
+		}
+		d := g.Image.Derivation(e.To.Name)
+		return e.Kind == flow.Read && d.Reading == "" && !slices.ContainsFunc(g.storedStages(ctx, d), describedStage.needsOldRow)
+	}
+	compacted := func(n flow.Node) bool { return g.Image.Topic(n.Name) != nil && g.Image.Topic(n.Name).Compacted() }
+	return slices.ContainsFunc(topics, compacted) || slices.ContainsFunc(append(g.Graph.Downstream(copies, topics...), topics...),
+		func(n flow.Node) bool { return slices.ContainsFunc(g.Graph.From(n), readsRows) })
+}
 
 // ownTable returns a lookup table of a derivation that a change of its results would change in turn, or "".
-func (g groupings) ownTable(name, output string, stages []metadata.Stage, described []shuffle.Stage) string {
-	if !slices.ContainsFunc(stages, readsTables) {
+func (g groupings) ownTable(d definition) string {
+	if !slices.ContainsFunc(d.stages, describedStage.readsTables) {
 		return ""
 	}
-	reached := []flow.Node{flow.Topic.Named(output)}
-	for i, s := range stages {
-		reached = append(reached, g.routes(s, described[i].Plugin, output)...)
-	}
 	propagates := func(e flow.Edge) bool {
-		if e.Kind == flow.Lookup { // only rows follow their tables
-			return e.To.Kind == flow.Derivation && e.To.Name != name && g.Image.Derivation(e.To.Name).OnRows()
+		if e.To == flow.Derivation.Named(d.name) || e.Possible {
+			return false
 		}
-		return !e.Possible && e.To != flow.Derivation.Named(name)
+		return e.Kind != flow.Lookup || e.To.Kind == flow.Derivation && g.Image.Derivation(e.To.Name).OnRows() // only rows follow tables
 	}
-	for _, n := range append(reached, g.Graph.Downstream(propagates, reached...)...) {
-		if n.Kind == flow.Topic && slices.ContainsFunc(stages, func(s metadata.Stage) bool { return slices.Contains(s.Tables, n.Name) }) {
+	written := g.destinations(d)
+	for _, n := range append(written, g.Graph.Downstream(propagates, written...)...) {
+		if n.Kind == flow.Topic && slices.ContainsFunc(d.stages, func(s describedStage) bool { return slices.Contains(s.stored.Tables, n.Name) }) {
 			return n.Name
 		}
 	}

@@ -82,6 +82,13 @@ func (svc *Transforms) PipelineCommand(
 // checkStages compiles the stages of spec, whose topic must exist, without putting them to use. Stages that name no version are
 // pinned to the one that is checked, in place: a newer one may be pushed before they are proposed.
 func (svc *Transforms) checkStages(ctx context.Context, spec transform.Spec) error {
+	if err := svc.pinStages(ctx, spec); err != nil {
+		return err
+	}
+	return svc.checkPinned(ctx, spec)
+}
+
+func (svc *Transforms) pinStages(ctx context.Context, spec transform.Spec) error {
 	image, err := svc.newestWithTopic(ctx, spec.Topic)
 	if err != nil {
 		return err
@@ -96,9 +103,10 @@ func (svc *Transforms) checkStages(ctx context.Context, spec transform.Spec) err
 	if err := svc.Loader.ProvideSecret(ctx, spec.Stages); err != nil {
 		return err
 	}
-	if err := svc.Loader.PinSchemas(ctx, spec); err != nil {
-		return err
-	}
+	return svc.Loader.PinSchemas(ctx, spec)
+}
+
+func (svc *Transforms) checkPinned(ctx context.Context, spec transform.Spec) error {
 	spec.Pinned = true
 	if err := svc.Loader.Check(ctx, spec); err != nil {
 		return err

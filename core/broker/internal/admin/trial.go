@@ -26,6 +26,7 @@ type TrialSpec struct {
 	// First means that the input comes from Topic, and Last that the output goes to Output.
 	First, Last bool
 	Held        bool // records do not advance stream time, as in a source that derivations write to
+	Rows        bool // as in transform.Spec
 }
 
 // Trial runs one stage without any effect on topics, state, logs or counters. It is not safe for concurrent use.
@@ -65,7 +66,7 @@ func (svc *Modules) OpenTrial(ctx context.Context, spec TrialSpec) (*Trial, erro
 func (svc *Modules) openTrial(ctx context.Context, loader *transform.Loader, spec TrialSpec, authorized bool) (*Trial, error) {
 	p, err := loader.Try(ctx, transform.Spec{
 		Name: spec.Name, Place: spec.Place, Topic: spec.Topic, Output: spec.Output, Trial: true, Stages: []metadata.Stage{spec.Stage},
-		Authorized: authorized, Pinned: authorized, Inputs: spec.Inputs,
+		Authorized: authorized, Pinned: authorized, Inputs: spec.Inputs, Rows: spec.Rows,
 	})
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/metadata/flow"
@@ -120,10 +121,13 @@ func (k *check) runChain(ctx context.Context, spec transform.Spec, input []batch
 	for i, configured := range spec.Stages {
 		trial, err := k.Modules.OpenTrial(ctx, admin.TrialSpec{
 			Name: spec.Name, Place: spec.Place, Topic: spec.Topic, Output: cmp.Or(spec.Output, spec.Topic), Stage: configured,
-			First: i == 0, Last: i == len(spec.Stages)-1, Held: held || len(spec.Inputs) > 0, Inputs: spec.Inputs,
+			First: i == 0, Last: i == len(spec.Stages)-1, Held: held || len(spec.Inputs) > 0, Inputs: spec.Inputs, Rows: spec.Rows,
 		})
 		if err != nil {
 			return stages, err
+		}
+		if spec.Rows { // the stages see no tombstones
+			input = shape.Convert(input, func(b batch) batch { return b.without(func(r *record.Record) bool { return r.Value == nil }) })
 		}
 		s := k.newStage(ctx, trial, k.formatOf(ctx, recordsOf(input), expected))
 		s.afterSplit = split

@@ -202,7 +202,9 @@ func (h Modules) DryRun(c *wire.Call) error {
 	if req.Draft, err = draftOf(name, version, &d, c.Limits.MaxModuleBytes); err != nil {
 		return err
 	}
-	if err = cmp.Or(decodeMember("limits", d.Limits, &req.Limits), decodeMember("inputs", d.Inputs, &req.Inputs)); err != nil {
+	err = cmp.Or(decodeMember("limits", d.Limits, &req.Limits), decodeMember("inputs", d.Inputs, &req.Inputs),
+		decodeMember("stages", d.Stages, &req.Stages))
+	if err != nil {
 		return err
 	}
 	res, err := h.Broker.DryRun(c.Ctx, name, version, req)
@@ -235,7 +237,7 @@ func dryRunRequest(d *recordjson.DryRun, input []broker.InputRecord) broker.DryR
 		Topic: d.Topic, Partition: d.Partition, Place: d.Place, Config: d.Config, OnError: api.OnError(d.OnError),
 		DeadLetterTopic: d.DeadLetterTopic, Output: d.Output, Decode: d.Decode, Position: d.Position,
 		Encode: d.Encode, SchemaID: d.SchemaID, Tables: d.Tables, Records: make([]record.Record, len(input)),
-		RecordTopics: d.RecordTopics, RecordPartitions: make([]int32, len(input)), BenchMS: d.BenchMS,
+		RecordTopics: d.RecordTopics, RecordPartitions: make([]int32, len(input)), BenchMS: d.BenchMS, Reads: d.Reads,
 	}
 	for i := range input {
 		if req.RecordPartitions[i] = input[i].Partition; input[i].Partition == broker.AnyPartition {
