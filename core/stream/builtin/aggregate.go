@@ -16,7 +16,7 @@ func aggregate(t *Traits, s settings) {
 	rows := s["rows"] == true // a window of rows never closes
 	t.Windows = !rows && (s["size"] != nil || s["gap"] != nil || s["sliding"] != nil)
 	t.FinalResults = t.Windows && s["emit"] != "updates"
-	t.Sequential, t.SetsRows = s["gap"] != nil || s["sliding"] != nil || s["emit"] == "final", s.has("rows")
+	t.Sequential, t.SetsRows = s["gap"] != nil || s["sliding"] != nil || s["emit"] == "final" || s["threshold"] != nil, s.has("rows")
 	t.emitsState(s)
 	if !s.byKey() {
 		t.GroupBy = s.text("by") // empty for a reference to a secret

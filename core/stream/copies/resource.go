@@ -63,6 +63,7 @@ func (s *search) describe(n flow.Node) *resource {
 		stages := make([]stage, len(definitions))
 		for i, definition := range definitions {
 			stages[i] = newStage(n, definition, s.Plugin(definition))
+			stages[i].onRows = n.Kind == flow.Derivation && s.Image.Derivation(n.Name).OnRows()
 		}
 		r.alternatives = append(r.alternatives, stages)
 	}

@@ -15,7 +15,8 @@ import (
 type stage struct {
 	metadata.Stage
 	*builtin.Traits
-	owner flow.Node
+	owner  flow.Node
+	onRows bool // its derivation removes the results of a deleted row, and of one that has looked it up
 }
 
 func newStage(owner flow.Node, definition metadata.Stage, plugin string) stage {
@@ -23,7 +24,7 @@ func newStage(owner flow.Node, definition metadata.Stage, plugin string) stage {
 	if traits.Undescribed || len(definition.Secrets) > 0 && !traits.Is(builtin.Redacts) {
 		traits = builtin.Describe("", definition.Config)
 	}
-	return stage{definition, traits, owner}
+	return stage{Stage: definition, Traits: traits, owner: owner}
 }
 
 // forInput returns the stage as the records of one input of a derivation pass it.
@@ -97,6 +98,9 @@ func (s stage) lookedUp(rows marks) marks {
 		}
 		rows = rows.moved(s.Row)
 	}
+	if s.onRows {
+		return rows
+	}
 	return rows.warn(warning(api.CopyLookedUp, "%s copies rows into other records, which a tombstone does not change", s.owner))
 }
 
@@ -107,6 +111,8 @@ func (s stage) copiesRows() bool { return s.Is(builtin.Unknown) || len(s.Row.Mov
 func (s stage) tombstoneWarnings() []api.CopyWarning {
 	var w api.CopyWarning
 	switch {
+	case s.onRows:
+		return nil
 	case s.Is(builtin.Unknown):
 		w = warning(api.CopyUnknownStage, "%s has a stage with an unknown effect, which may change keys or drop tombstones", s.owner)
 	case s.Tombstones == builtin.TombstonesDrop:

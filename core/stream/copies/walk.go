@@ -155,12 +155,15 @@ func (w *walk) internal(n flow.Node, d *metadata.Derivation) (m marks) {
 			m = m.union(keys)
 		}
 		switch {
-		case !stateful:
+		case !stateful, s.onRows:
 		case s.Is(builtin.Unknown):
 			m = m.union(at[i].union(rows).scattered().warn(kept))
 		case s.stores(at[i]):
 			m = m.union(at[i].warn(kept))
 		}
+	}
+	if d.OnRows() { // it remembers rows and their results until their tombstones
+		m = m.union(w.inputs(n).possible())
 	}
 	if d.Shuffle != nil {
 		repartitioned := w.inputs(n).possible()

@@ -39,7 +39,7 @@ func TestDefaultReading(t *testing.T) {
 			`unwrap redact rename compute!pause`: events, `unwrap{"deletes":"drop"} filter`: events,
 			`filter unique`: events, `join`: events, `filter dedupe`: events, `own-state`: events,
 			`aggregate{"gap":"1m"}`: events, `aggregate{"sliding":"1m"}`: events, `aggregate{"size":"1h","emit":"final"}`: events,
-			`aggregate compute aggregate`: refused,
+			`aggregate{"threshold":3}`: events, `aggregate compute aggregate`: refused,
 		}},
 		{surroundings{sourceHoldsRows: true}, map[string]string{
 			`aggregate`: rows, `filter`: events, `lookup`: events, `aggregate{"size":"1h"}`: events,
