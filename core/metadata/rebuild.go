@@ -226,7 +226,9 @@ func errWriting(name string) error {
 
 // succeed gives a new copy what keeps the keys and partitions of old's results, and the records that a user has skipped.
 func (d *Derivation) succeed(old *Derivation) {
-	d.Routed = old.Routed
+	if d.Routed = old.Routed; d.OnRows() && d.Rows.Scattered && old.Latest().Strays == StraysFound {
+		d.Strays = StraysFound // the next rebuild need not find them again
+	}
 	if d.KeySchema != 0 {
 		d.KeySchema = cmp.Or(old.KeySchema, d.KeySchema)
 	}

@@ -88,7 +88,7 @@ func (c PutDerivation) group(next *Image, old, d *Derivation, current []Stage) e
 		return err
 	}
 	d.Rows.Scattered, d.KeySchema, d.KeyFormat, d.PassesTime = old.Rows.Scattered, old.KeySchema, old.KeyFormat, old.PassesTime
-	if old.Shuffle != nil {
+	if d.Strays, d.RuledOut = old.Strays, old.RuledOut; old.Shuffle != nil {
 		d.Shuffle = new(*old.Shuffle)
 		d.Shuffle.Stage, d.Shuffle.Head = d.Rows.Stage, d.Version
 		d.reuseHead(old)
@@ -99,9 +99,13 @@ func (c PutDerivation) group(next *Image, old, d *Derivation, current []Stage) e
 // beginRows prepares a derivation on rows that begins without state. d.Rows must not be shared yet.
 func (i *Image) beginRows(d *Derivation) error {
 	g := d.Rows
-	g.Scattered = g.Scattered || slices.ContainsFunc(d.Sources(), func(name string) bool { return i.Topic(name).movedKeys() })
-	i.beginState(&Grouping{Stateful: g.Stage < len(d.Stages)}, d)
-	if len(d.Inputs) == 0 && (i.Topic(d.Topic).Partitions == 1 || g.KeepsKeys && !g.Scattered) {
+	source := i.Topic(d.Topic)
+	g.Scattered = g.Scattered || source.movedKeys() || len(d.Inputs) > 0 // each input may have its own partitioner
+	i.beginState(&Grouping{Stateful: true}, d)
+	if d.Strays, d.RuledOut = "", 0; source.Partitions > 1 && !g.Scattered && g.By != "" {
+		d.Strays = StraysNone
+	}
+	if len(d.Inputs) == 0 && (source.Partitions == 1 || g.KeepsKeys && !g.Scattered) {
 		return nil
 	}
 	shuffle := Shuffle{Stage: g.Stage, By: g.By, Rows: true}
@@ -110,6 +114,15 @@ func (i *Image) beginRows(d *Derivation) error {
 	}
 	return i.createShuffle(shuffle, d)
 }
+
+// NeedsSingleTail reports whether a derivation on rows has paused itself because a key of its source can be in several partitions.
+// A rebuild then gives it the Shuffle for RowGrouping.Scattered.
+func (d *Derivation) NeedsSingleTail() bool {
+	return d.OnRows() && d.Strays == StraysFound && d.Halted == scatteredRows
+}
+
+const scatteredRows = "paused: producers may have put the versions of a row into several partitions; the broker rebuilds the " +
+	"derivation so that one partition decides between them; if no rebuild starts, run 'wasmill derive rebuild' to see why"
 
 // movedKeys is Grown, except for partitions that were added before the first record.
 func (t *Topic) movedKeys() bool {
@@ -167,7 +180,7 @@ func (c AlterTopic) growRows(next *Image, t *Topic, at time.Time) error {
 		case !beforeFirstRecord(c.Ends):
 			d.halt(at, fmt.Sprintf("paused: a link added partitions to topic %s, so the next version of a row would not replace the "+
 				"one in its old partition; rebuild the derivation", t.Name))
-		case d.Shuffle == nil && !d.Rows.KeepsKeys && d.Topic == c.Name: // it has read nothing, and now needs a shuffle
+		case d.Shuffle == nil && d.Topic == c.Name: // it has read nothing, and may now need a shuffle
 			next.putTopic(t)
 			next.restart(old, &d, at)
 			d.Rows = new(*d.Rows)

@@ -90,6 +90,9 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 		return Result{}, nil
 	case d.Strays == StraysNone && c.RuledOut != 0 && d.RuledOut|c.RuledOut != AllPartitioners:
 		d.RuledOut |= c.RuledOut
+	case d.OnRows():
+		d.Strays = StraysFound
+		d.halt(at, scatteredRows)
 	case d.Strays == StraysNone && c.Foreign:
 		d.Strays = StraysForeign
 	case d.Strays == StraysNone:
@@ -112,6 +115,9 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 
 // ChecksStrays reports whether the tasks that read the derivation's source must stop before a stray.
 func (d *Derivation) ChecksStrays() bool {
+	if d.OnRows() {
+		return d.Strays == StraysNone
+	}
 	return (d.Strays == StraysNone || d.Strays == StraysForeign) && d.KeepsPartitions() && slices.ContainsFunc(d.Stages, Stage.hasState)
 }
 

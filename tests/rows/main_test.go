@@ -69,7 +69,7 @@ func stage(module, config string) client.Stage {
 func (s *site) derive(name string, spec client.DerivationSpec, partitions int32) {
 	s.t.Helper()
 	s.table(name, partitions)
-	spec.Output, spec.Reads = name, "rows"
+	spec.Output = name
 	s.retry(func(ctx context.Context) error {
 		d, err := s.c.PutDerivation(ctx, name, spec)
 		if client.IsCode(err, client.CodeInvalidPipeline) || err == nil && d.Reads != "rows" {

@@ -110,7 +110,7 @@ func (c *groupCheck) Find(records []record.Record, base int64) *metadata.NoteStr
 		case offset < next:
 		case len(key) == 0 && groupsKeyless:
 			return &metadata.NoteStrays{Keyless: true}
-		case key == nil:
+		case key == nil, len(key) == 0 && by.Rows: // the empty key is that of a null group
 		case p.state == metadata.StraysNone:
 			ruledOut |= shuffle.RuleOut(p.candidates&^ruledOut, key, c.Number, p.partitions)
 		case p.mixed && shuffle.RuleOut(metadata.Murmur2, key, c.Number, p.partitions) != 0:

@@ -26,6 +26,9 @@ func (s *segment) unifyKeys(ctx context.Context, records []record.Record, batch 
 	if !by.ComparesKeys && (!by.CountsKeys || t.Meta.IsTail()) || t.options.NoteStrays == nil || batch.IsControl() {
 		return nil, nil
 	}
+	if by.Rows && !t.groups.checksRecords() { // package rows matches the spellings within a partition
+		return nil, nil
+	}
 	image := t.Image()
 	d := image.DerivationByID(t.Meta.ID)
 	first := slices.IndexFunc(records, func(r record.Record) bool { return batch.BaseOffset()+int64(r.OffsetDelta) >= s.Begin })

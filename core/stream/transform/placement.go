@@ -42,6 +42,9 @@ func (p Placement) keepsPlaces(ctx context.Context, d *metadata.Derivation) bool
 	if len(d.Inputs) > 0 {
 		return false
 	}
+	if d.OnRows() {
+		return d.Shuffle == nil && d.Rows.KeepsKeys && d.Rows.Stage == len(d.Stages)
+	}
 	if d.KeepsPartitions() {
 		return !p.Rekeys(ctx, d.Stages)
 	}

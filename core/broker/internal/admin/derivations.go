@@ -104,6 +104,9 @@ func (svc *Derivations) DerivationCommand(
 	if command.NewTopics, err = svc.Topics.missingDeadLetterTopics(svc.Transforms.Loader.Image(), command.Topic, stages); err != nil {
 		return command, err
 	}
+	if err := svc.markTotalsAsRows(ctx, &command); err != nil {
+		return command, err
+	}
 	if err := svc.group(ctx, &command); err != nil {
 		return command, err
 	}

@@ -135,9 +135,6 @@ func (g groupings) unordered(ctx context.Context, d *metadata.Derivation) bool {
 
 // warning describes groups that span partitions, or rows that are out of order; it is empty if there are none.
 func (g groupings) warning(ctx context.Context, d *metadata.Derivation) (text string, certain bool) {
-	if g.splitsRows(ctx, d) {
-		return "a change upstream has moved keys to other partitions, so a row may not replace its older version; rebuild the derivation", true
-	}
 	may, certain := g.split(ctx, d)
 	if !certain && g.unordered(ctx, d) {
 		return "rows with new keys go to a compacted topic in the order in which they arrive, so an older row can replace a newer one; " +

@@ -111,16 +111,10 @@ func (g groupings) groupRows(ctx context.Context, d definition, inputs []metadat
 			return nil, fmt.Errorf("topic %s is linked, so its rows cannot follow a lookup table; "+
 				"derive a local copy first, or set reads to events", topic)
 		}
-		rows.Scattered = rows.Scattered || g.Scattered(ctx, topic)
+		partitioners, _ := g.Partitioners(ctx, topic)
+		rows.Scattered = rows.Scattered || partitioners > 1 || g.Scattered(ctx, topic)
 	}
 	return &rows, nil
-}
-
-// splitsRows reports whether a change upstream has given a derivation on rows the versions of a row in several partitions.
-func (g groupings) splitsRows(ctx context.Context, d *metadata.Derivation) bool {
-	return d != nil && d.OnRows() && (d.Shuffle == nil || d.Shuffle.By != "") && slices.ContainsFunc(d.Sources(), func(topic string) bool {
-		return g.Image.Topic(topic).Partitions > 1 && g.Scattered(ctx, topic)
-	})
 }
 
 func (g groupings) surroundings(ctx context.Context, d definition) surroundings {

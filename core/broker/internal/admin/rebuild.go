@@ -70,6 +70,20 @@ func (svc *Derivations) Rebuild(ctx context.Context, r RebuildRequest) (id uint6
 	return begun.Derivation.Latest().ID, nil
 }
 
+// RebuildAgain starts a rebuild with the latest definition of a derivation, on the broker's own behalf.
+func (svc *Derivations) RebuildAgain(ctx context.Context, name string) error {
+	spec, err := svc.Definition(ctx, name)
+	if err != nil {
+		return err
+	}
+	r := RebuildRequest{Name: name, Spec: spec}
+	if d := svc.Meta.Image().Derivation(name); d != nil && d.Rebuild != nil { // the rebuild that it replaces has passed the checks
+		r.Allow = api.RebuildSpec{AllowMixed: d.Rebuild.Mixed, AllowDuplicates: true, AllowDataLoss: true}
+	}
+	_, err = svc.Rebuild(ctx, r)
+	return err
+}
+
 // AwaitRebuild describes a derivation when the rebuild with an id has ended or has paused itself, or after rebuildWait.
 func (svc *Derivations) AwaitRebuild(ctx context.Context, name string, id uint64) (*api.Derivation, error) {
 	wait, cancel := context.WithTimeout(ctx, rebuildWait)
@@ -118,7 +132,7 @@ func (svc *Derivations) RebuildCommand(ctx context.Context, image *metadata.Imag
 	if c.Put, err = svc.On(without).DerivationCommand(ctx, r.Name, spec, r.Expected); err != nil {
 		return c, err
 	}
-	if c.Put.Rows != nil && old.Strays == metadata.StraysFound {
+	if c.Put.Rows != nil && (old.Strays == metadata.StraysFound || old.Latest().Strays == metadata.StraysFound) {
 		c.Put.Rows.Scattered = true
 	}
 	c.StandIns = []metadata.StandIn{{Topic: old.Output}}

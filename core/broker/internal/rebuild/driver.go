@@ -25,6 +25,7 @@ import (
 	"github.com/wasmill/wasmill/core/stream/derive"
 	"github.com/wasmill/wasmill/core/stream/lookup"
 	"github.com/wasmill/wasmill/core/stream/statestore"
+	"github.com/wasmill/wasmill/core/task/backoff"
 )
 
 // leaderCheck is how soon a broker notices a change of its leadership, which changes no image.
@@ -37,6 +38,8 @@ type Driver struct {
 	Changes *reconcile.Proposer
 	// Drains describes the source partitions of a step, wherever their leaders are.
 	Drains func(ctx context.Context, step uint64) map[int32]derive.Drain
+	// Begin starts the rebuild of a derivation with its stages, as a user does.
+	Begin  func(ctx context.Context, name string) error
 	Log    lookup.Log
 	Topics produce.Inbound
 	Store  *statestore.Store
@@ -51,16 +54,21 @@ func (d *Driver) Run(ctx context.Context) {
 	type key struct {
 		copy    uint64
 		resumed int64
+		begins  bool
 	}
 	stops := map[key]context.CancelFunc{}
 	for ctx.Err() == nil {
 		image, wanted := d.Meta.Image(), map[key]context.CancelFunc{}
 		for _, each := range d.due(image) {
-			k := key{each.ID, each.Resumed}
+			k := key{each.ID, each.Resumed, each.NeedsSingleTail()}
 			if wanted[k] = stops[k]; wanted[k] == nil {
 				own, stop := context.WithCancel(ctx)
 				wanted[k] = stop
-				running.Go(func() { (&run{Driver: d, name: each.Name, id: each.ID}).retry(own) })
+				if k.begins {
+					running.Go(func() { d.begin(own, each.Name) })
+				} else {
+					running.Go(func() { (&run{Driver: d, name: each.Name, id: each.ID}).retry(own) })
+				}
 			}
 			delete(stops, k)
 		}
@@ -74,14 +82,26 @@ func (d *Driver) Run(ctx context.Context) {
 	}
 }
 
-// due returns the copies whose rebuilds this broker is to advance.
+// begin starts the rebuild that a derivation has paused itself for. A refusal can end, for example when a reader is rebuilt.
+func (d *Driver) begin(ctx context.Context, name string) {
+	for delays := backoff.New(firstRetry, time.Minute); ; {
+		err := d.Begin(ctx, name)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		d.Logger.Warn("cannot start the rebuild that a derivation needs; retrying", "derivation", name, "error", err)
+		delays.Wait(ctx.Done())
+	}
+}
+
+// due returns the copies whose rebuilds this broker is to advance, and the derivations or copies that need a new rebuild.
 func (d *Driver) due(image *metadata.Image) (copies []*metadata.Derivation) {
 	if d.Meta.Leader() != d.ID {
 		return nil
 	}
 	for _, each := range image.Derivations() {
-		if r := each.Rebuild; r != nil && (r.Copy.Halted == "" || r.Phase == metadata.RebuildWriting) {
-			copies = append(copies, r.Copy)
+		if r := each.Rebuild; each.Latest().NeedsSingleTail() || r != nil && (r.Copy.Halted == "" || r.Phase == metadata.RebuildWriting) {
+			copies = append(copies, each.Latest())
 		}
 	}
 	return copies

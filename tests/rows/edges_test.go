@@ -1,0 +1,136 @@
+package rows
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/wasmill/wasmill/core/record"
+	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/tests/harness"
+)
+
+var onlySum = stage("compute", `{"value":"value.fields.amount.sum"}`)
+
+// awaitPause returns a derivation once it has paused itself.
+func (s *site) awaitPause(name string) (d *client.Derivation) {
+	s.t.Helper()
+	s.retry(func(ctx context.Context) (err error) {
+		if d, err = s.c.Derivation(ctx, name); err == nil && !d.Paused {
+			return fmt.Errorf("it runs: %+v", d)
+		}
+		return err
+	})
+	return d
+}
+
+func (s *site) skip(d *client.Derivation) {
+	s.t.Helper()
+	skip := &client.RecordSkip{Partition: d.PausedRecord.Partition, Offset: d.PausedRecord.Offset}
+	harness.Must(s.c.AlterDerivation(s.t.Context(), d.Name, client.DerivationChange{Skip: skip}))(s.t)
+}
+
+func TestAnUnusableRowPausesAndCanBeSkipped(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, "aggregate", "compute")
+	s.table("orders", 2)
+	s.derive("sums", from("orders", sumBy("value.g"), onlySum), 1)
+	s.write("orders", row("a", `{"g":"x","amount":1}`), row("b", `{"g":"x","amount":2}`))
+	s.expect("sums", map[string]any{"x": 3})
+	s.write("orders", row("a", `{"g":"x","amount":"many"}`))
+	d := s.awaitPause("sums")
+	s.write("orders", row("c", `{"g":"y","amount":4}`))
+	s.crash(0)
+	s.expect("sums", map[string]any{"x": 3})
+	if at := d.PausedRecord; at == nil || at.Partition != record.PartitionForKey([]byte("a"), 2) {
+		t.Fatalf("it has paused at %+v: %+v", at, d.Progress)
+	}
+	s.skip(d)
+	s.expect("sums", map[string]any{"x": 2, "y": 4}) // the former version has left too
+	s.write("orders", row("a", `{"g":"x","amount":8}`))
+	s.expect("sums", map[string]any{"x": 10, "y": 4})
+	s.settle()
+	s.history("sums")
+	if a := harness.Must(s.c.Derivation(t.Context(), "sums"))(t).Account; a.Records != 5 || a.Rejected.Records != 1 {
+		t.Errorf("%+v", a)
+	}
+}
+
+func TestACorrectedTableEndsThePauseOfAJoin(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, "lookup", "compute")
+	s.table("orders", 1)
+	s.table("rates", 1)
+	s.write("rates", row("eur", `{"rate":2}`))
+	s.write("orders", row("a", `{"currency":"eur","amount":5}`))
+	s.derive("prices", from("orders", stage("lookup", `{"table":"rates","key":"value.currency","fields":["rate"]}`),
+		stage("compute", `{"value":"value.amount * value.rate"}`)), 1)
+	s.expect("prices", map[string]any{"a": 10})
+	s.write("rates", row("eur", `{"rate":"high"}`))
+	if d := s.awaitPause("prices"); !strings.Contains(d.Progress[0].Error, "a lookup table has changed") {
+		t.Errorf("%+v", d.Progress)
+	}
+	s.write("rates", row("eur", `{"rate":3}`))
+	harness.Must(s.c.AlterDerivation(t.Context(), "prices", client.DerivationChange{Paused: new(false)}))(t)
+	s.expect("prices", map[string]any{"a": 15})
+	if a := harness.Must(s.c.Derivation(t.Context(), "prices"))(t).Account; a.Records != 1 {
+		t.Errorf("a row that runs again counts as a record: %+v", a)
+	}
+}
+
+func TestARowIsReplacedInAnAddedPartition(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, "aggregate", "compute")
+	harness.CreateTopic(t, s.c, client.TopicSpec{Name: "orders", Partitions: 2})
+	s.partitions["orders"] = 2
+	var first, second []record.Record
+	for i := range 20 {
+		first, second = append(first, row(fmt.Sprint(i), `{"g":"x","amount":1}`)), append(second, row(fmt.Sprint(i), `{"g":"y","amount":2}`))
+	}
+	s.write("orders", first...)
+	harness.Must(s.c.AlterTopic(t.Context(), "orders", client.TopicChange{Partitions: 5}))(t)
+	s.partitions["orders"] = 5
+	s.write("orders", append(second[1:], row("0", ""))...)
+	spec := from("orders", sumBy("value.g"), onlySum)
+	spec.Reads = "rows"
+	s.derive("sums", spec, 2)
+	s.expect("sums", map[string]any{"y": 38})
+}
+
+// Producers with different partitioners put one key into several partitions.
+func TestARowIsReplacedInAnotherPartition(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, "aggregate", "compute", "filter")
+	s.table("orders", 8)
+	s.derive("sums", from("orders", sumBy("value.g"), onlySum), 2)
+	s.derive("large", from("orders", stage("filter", `{"keep":"value.amount > 5"}`)), 8)
+	s.write("orders", row("a", `{"g":"x","amount":7}`), row("b", `{"g":"x","amount":1}`))
+	s.expect("sums", map[string]any{"x": 8})
+	later := row("a", `{"g":"y","amount":2}`)
+	later.Timestamp++
+	s.writeTo("orders", (record.PartitionForKey(later.Key, 8)+1)%8, later)
+	s.expect("sums", map[string]any{"x": 1, "y": 2})
+	s.expect("large", nil)
+}
+
+func TestAFilterDeletesARunningTotal(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, "aggregate", "compute", "filter")
+	harness.CreateTopic(t, s.c, client.TopicSpec{Name: "payments", Partitions: 3})
+	s.partitions["payments"] = 3
+	for name, last := range map[string]client.Stage{"overdrawn": onlySum, "balances": stage("compute", `{"key":"value.fields.amount.sum","value":"1"}`)} {
+		s.table(name, 2)
+		spec := from("payments", sumBy("value.account"), stage("filter", `{"keep":"value.fields.amount.sum < 0"}`), last)
+		spec.Output = name
+		harness.Must(s.c.PutDerivation(t.Context(), name, spec))(t)
+	}
+	s.write("payments", row("1", `{"account":"ann","amount":-5}`), row("2", `{"account":"bob","amount":-5}`), row("3", `{"account":"eve","amount":-1}`))
+	s.expect("overdrawn", map[string]any{"ann": -5, "bob": -5, "eve": -1})
+	s.crash(0)
+	s.write("payments", row("1", `{"account":"ann","amount":6}`), row("4", `{"account":"eve","amount":-1}`))
+	s.expect("overdrawn", map[string]any{"bob": -5, "eve": -2})
+	s.expect("balances", map[string]any{"-5": 1, "-2": 1})
+	s.history("overdrawn")
+	s.history("balances")
+}
