@@ -70,7 +70,7 @@ DIST_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd6
 	generate console console-test kafka-test memory-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults kafka-faults upgrades setups mutate cross vuln \
 	bench compare peers results demo cluster-demo check ci ci-full ci-test ci-race ci-kafka ci-kafka-faults ci-slow ci-crash ci-fuzz \
 	ci-sdk ci-cross test-binary librdkafka seaweedfs iceberg-tools iceberg-test iceberg-bench nexmark-tools nexmark-test \
-	clickhouse-test nexmark lint-types tools clean
+	clickhouse-test postgres-test nexmark lint-types tools clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -169,6 +169,10 @@ iceberg-test: test-binary iceberg-tools ## test the Iceberg sink with PyIceberg,
 clickhouse-test: test-binary ## deliver a masked view into ClickHouse while brokers are killed; needs apt-get
 	tests/clickhouse/install.sh $(TOOLS)/clickhouse
 	$(WITH_BINARY) $(CLICKHOUSE) $(GOTEST) -count=1 $(TESTFLAGS) ./tests/clickhouse
+
+postgres-test: test-binary ## test the PostgreSQL sink with a real server, also through kills; needs apt-get
+	tests/postgres/install.sh
+	$(WITH_BINARY) WASMILL_TEST_POSTGRES_SINK=1 $(GOTEST) -count=1 -timeout 20m $(TESTFLAGS) ./tests/postgres
 
 nexmark-test: test-binary nexmark-tools ## compare the results of the Nexmark queries with DuckDB's; needs Cargo and Python
 	$(WITH_BINARY) WASMILL_TEST_NEXMARK_TOOLS=$(TOOLS)/nexmark $(GOTEST) -count=1 -timeout 40m $(TESTFLAGS) ./benchmarks/nexmark

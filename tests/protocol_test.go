@@ -11,10 +11,11 @@ import (
 var httpAdvice = regexp.MustCompile(`/v1/|\?\w+=|\b(GET|POST|PUT|PATCH|DELETE|If-Match|Idempotency-Key)\b`)
 
 // httpAware may name HTTP: the listener, its telemetry, the table that documents each error with its status,
-// webhooks in both directions, and the clients of a remote schema registry and of Iceberg catalogs.
+// webhooks in both directions, and the clients of a remote schema registry and of Iceberg catalogs. The PostgreSQL sink
+// has DELETE in its SQL.
 var httpAware = []string{
 	"core/server/httpapi", "core/server/telemetry", "core/errcode/codes.go", "core/api/sink.go", "core/api/source.go", "core/connect/webhook",
-	"core/connect/link/registry.go", "core/connect/sink/httpsink", "core/connect/sink/iceberg",
+	"core/connect/link/registry.go", "core/connect/sink/httpsink", "core/connect/sink/iceberg", "core/connect/sink/postgres",
 }
 
 // adviceFaults lists the string literals below the listeners that would mislead the clients of another protocol.

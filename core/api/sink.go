@@ -7,16 +7,17 @@ type Sink = Connector[SinkSpec, SinkStatus]
 
 // SinkSpec is the body of PUT /v1/sinks/{sink}. It has exactly one destination.
 type SinkSpec struct {
-	Topic           string              `json:"topic" manifest:"required" ref:"input" flag:"topic,t" label:"Topic or view" doc:"The topic or view to deliver. It cannot be changed."`
-	StartFrom       string              `json:"start_from,omitempty" default:"earliest" doc:"The position at which a new sink begins: 'earliest', 'latest', an offset or an RFC 3339 time."`
-	HTTP            *HTTPDestination    `json:"http,omitempty" variant:"an HTTP sink" label:"HTTP endpoint" summary:"{url}" doc:"Delivers to an HTTP endpoint."`
-	Kafka           *KafkaDestination   `json:"kafka,omitempty" variant:"a Kafka sink" label:"Kafka topic" summary:"topic {topic} at {connection.brokers}" defaults:"batch_size=500" doc:"Delivers to a topic of another cluster."`
-	Iceberg         *IcebergDestination `json:"iceberg,omitempty" variant:"an Iceberg sink" label:"Iceberg table" summary:"table {table} at {catalog}" omits:"order concurrency batch_size" doc:"Appends to an Iceberg table, exactly once."`
-	Order           SinkOrder           `json:"order,omitempty" enum:"key partition none" default:"key" doc:"The records that are delivered in order. With 'key', a record waits for the earlier records of its partition with the same key, if it has one. With 'partition', it waits for all."`
-	Concurrency     int                 `json:"concurrency,omitempty" default:"16" min:"1" max:"1024" label:"Concurrent requests" doc:"The maximum number of requests in flight in the cluster. Each broker can send at least one."`
-	BatchSize       int                 `json:"batch_size,omitempty" default:"1" min:"1" max:"10000" form:"more" doc:"The maximum number of records per request. A sink does not wait to fill a batch, and ends it at 1 MiB, or at 1 KiB times this setting if that is more."`
-	TimeoutMS       int64               `json:"timeout_ms,omitempty" default:"30000" min:"1" max:"600000" flag:"request-timeout" label:"Request timeout" form:"more" doc:"The time limit of a request and its response."`
-	DeadLetterTopic string              `json:"dead_letter_topic,omitempty" ref:"output" label:"Dead-letter topic" doc:"The topic for refused records, which otherwise halt the sink."`
+	Topic           string               `json:"topic" manifest:"required" ref:"input" flag:"topic,t" label:"Topic or view" doc:"The topic or view to deliver. It cannot be changed."`
+	StartFrom       string               `json:"start_from,omitempty" default:"earliest" doc:"The position at which a new sink begins: 'earliest', 'latest', an offset or an RFC 3339 time."`
+	HTTP            *HTTPDestination     `json:"http,omitempty" variant:"an HTTP sink" label:"HTTP endpoint" summary:"{url}" doc:"Delivers to an HTTP endpoint."`
+	Kafka           *KafkaDestination    `json:"kafka,omitempty" variant:"a Kafka sink" label:"Kafka topic" summary:"topic {topic} at {connection.brokers}" defaults:"batch_size=500" doc:"Delivers to a topic of another cluster."`
+	Iceberg         *IcebergDestination  `json:"iceberg,omitempty" variant:"an Iceberg sink" label:"Iceberg table" summary:"table {table} at {catalog}" omits:"order concurrency batch_size" doc:"Appends to an Iceberg table, exactly once."`
+	Postgres        *PostgresDestination `json:"postgres,omitempty" variant:"a PostgreSQL sink" label:"PostgreSQL table" summary:"table {table} at {url}" omits:"order concurrency batch_size" doc:"Writes to a PostgreSQL table, exactly once."`
+	Order           SinkOrder            `json:"order,omitempty" enum:"key partition none" default:"key" doc:"The records that are delivered in order. With 'key', a record waits for the earlier records of its partition with the same key, if it has one. With 'partition', it waits for all."`
+	Concurrency     int                  `json:"concurrency,omitempty" default:"16" min:"1" max:"1024" label:"Concurrent requests" doc:"The maximum number of requests in flight in the cluster. Each broker can send at least one."`
+	BatchSize       int                  `json:"batch_size,omitempty" default:"1" min:"1" max:"10000" form:"more" doc:"The maximum number of records per request. A sink does not wait to fill a batch, and ends it at 1 MiB, or at 1 KiB times this setting if that is more."`
+	TimeoutMS       int64                `json:"timeout_ms,omitempty" default:"30000" min:"1" max:"600000" flag:"request-timeout" label:"Request timeout" form:"more" doc:"The time limit of a request and its response."`
+	DeadLetterTopic string               `json:"dead_letter_topic,omitempty" ref:"output" label:"Dead-letter topic" doc:"The topic for refused records, which otherwise halt the sink."`
 }
 
 // SinkOrder says which records of a partition wait for an earlier one to be delivered.
@@ -91,7 +92,7 @@ const (
 type IcebergDestination struct {
 	Catalog     string          `json:"catalog" manifest:"required" ref:"url" flag:"iceberg" label:"Catalog URL" doc:"The URL of the Iceberg REST catalog, without '/v1'."`
 	Warehouse   string          `json:"warehouse,omitempty" doc:"The warehouse, if the catalog has several."`
-	Table       string          `json:"table" manifest:"required" doc:"The Iceberg table, as NAMESPACE.NAME; created if it does not exist. It cannot contain '#' or '?'."`
+	Table       string          `json:"table" manifest:"required" doc:"The table, which is created if it does not exist. Write it as NAMESPACE.NAME. It cannot contain '#' or '?'."`
 	TokenSecret string          `json:"token_secret,omitempty" ref:"secret" flag:"catalog-token-secret" doc:"The secret with the catalog's bearer token."`
 	OAuth       *IcebergOAuth   `json:"oauth,omitempty" label:"OAuth" doc:"The client credentials for the catalog, instead of a token."`
 	TLS         *ClientTLS      `json:"tls,omitempty" flag:"remote-tls" label:"TLS" form:"more" doc:"The authorities and client certificate for the catalog and the store."`
@@ -149,7 +150,7 @@ type IcebergStorage struct {
 	KMSKeyID        string `json:"kms_key_id,omitempty" implied:"the store's default key" flag:"s3-kms-key-id" label:"KMS key id" doc:"The key for 'kms' or 'dsse-kms' encryption."`
 }
 
-// SinkSkip names a record that an HTTP or Kafka sink gives up at its next failure. The record goes to the sink's
+// SinkSkip names a record that an HTTP, Kafka or PostgreSQL sink gives up at its next failure. The record goes to the sink's
 // dead-letter topic, or is discarded if that is impossible.
 type SinkSkip struct {
 	Partition int32 `json:"partition" schema:"min=0"`
@@ -166,7 +167,9 @@ type SinkStatus struct {
 	UncheckedSchemas bool `json:"unchecked_schemas,omitempty"`
 	// The columns that an Iceberg sink uses, also if its definition leaves them to the default.
 	Columns IcebergColumns `json:"columns,omitempty"`
-	// The subject that an Iceberg sink uses, also if its definition leaves it to the default.
+	// What a record means for a PostgreSQL sink, also if its definition leaves that to the default.
+	Reads SinkReads `json:"reads,omitempty"`
+	// The subject that an Iceberg or PostgreSQL sink uses, also if its definition leaves it to the default.
 	Subject string `json:"subject,omitempty"`
 }
 

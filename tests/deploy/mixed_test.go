@@ -82,6 +82,7 @@ var newFeatures = []feature{
 	{"view skip masked --partition 0 --offset 0", ""},
 	{"view create deleting --topic rows --hidden-rows tombstone " + masking, ""},
 	{"derive create on-rows --topic rows --output out --reads rows " + masking, ""},
+	{"sink create db --topic in --table events --postgres postgres://ann@127.0.0.1:1/shop --paused", ""},
 }
 
 // mixedCluster is three brokers whose releases a test changes.

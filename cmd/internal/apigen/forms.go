@@ -30,7 +30,7 @@ func formFields(fields []settings.Field) (list []object) {
 		if f.Format == settings.Duration {
 			label += " (ms)"
 		}
-		if f.Ref == settings.Address || f.Ref == settings.URL {
+		if f.Ref == settings.Address || f.Ref == settings.URL || f.Ref == settings.Postgres {
 			hint += " The broker's --allow-outbound must permit the host."
 		}
 		list = append(list, object{{"path", f.Path}, {"type", inputOf(f)}, {"label", label}, {"hint", hint}}.

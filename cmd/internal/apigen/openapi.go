@@ -27,7 +27,7 @@ var schemaReference = regexp.MustCompile(schemaPrefix + `([^"]+)`)
 var settingGroups = []reflect.Type{
 	reflect.TypeFor[api.LinkSpec](), reflect.TypeFor[api.SinkSpec](), reflect.TypeFor[api.SourceSpec](),
 	reflect.TypeFor[api.ClientTLS](), reflect.TypeFor[api.KafkaConnection](), reflect.TypeFor[api.SchemaRegistry](),
-	reflect.TypeFor[api.IcebergDestination](),
+	reflect.TypeFor[api.IcebergDestination](), reflect.TypeFor[api.PostgresDestination](),
 }
 
 // replaceSchemas generates each schema that an OpenAPI document refers to and that is not hand-written. It leaves all

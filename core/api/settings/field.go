@@ -108,7 +108,7 @@ func parseField(member reflect.StructField, key, prefix string) Field {
 		Ref: Kind(tag("ref")), Format: Format(tag("format")),
 		Variant: tag("variant"), Summary: tag("summary"), Omits: strings.Fields(tag("omits")), Defaults: map[string]string{},
 	}
-	if !slices.Contains([]Kind{"", Secret, Input, Output, Subject, Address, URL}, f.Ref) {
+	if !slices.Contains([]Kind{"", Secret, Input, Output, Subject, Address, URL, Postgres}, f.Ref) {
 		panic(fmt.Sprintf("setting %s has the unknown ref %q", f.Path, f.Ref))
 	}
 	if strings.HasSuffix(key, "_ms") {

@@ -36,7 +36,7 @@ func unreferenced(fields []settings.Field) (paths []string) {
 	for _, f := range fields {
 		secret := credentialKey.MatchString(f.Key) || strings.Contains(f.Phrase(), "secret")
 		address := addressKey.MatchString(f.Key)
-		if f.Fields == nil && (secret && f.Ref != settings.Secret || address && f.Ref != settings.URL && f.Ref != settings.Address) {
+		if f.Fields == nil && (secret && f.Ref != settings.Secret || address && f.Ref != settings.URL && f.Ref != settings.Address && f.Ref != settings.Postgres) {
 			paths = append(paths, f.Path)
 		}
 	}

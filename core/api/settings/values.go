@@ -15,12 +15,13 @@ type Kind string
 
 // The kinds of references.
 const (
-	Secret  Kind = "secret"
-	Input   Kind = "input"   // a topic or view that the connector reads
-	Output  Kind = "output"  // a topic that the connector writes
-	Subject Kind = "subject" // of the schema registry
-	Address Kind = "address" // HOST:PORT, to which the broker connects
-	URL     Kind = "url"     // to which the broker connects
+	Secret   Kind = "secret"
+	Input    Kind = "input"    // a topic or view that the connector reads
+	Output   Kind = "output"   // a topic that the connector writes
+	Subject  Kind = "subject"  // of the schema registry
+	Address  Kind = "address"  // HOST:PORT, to which the broker connects
+	URL      Kind = "url"      // to which the broker connects
+	Postgres Kind = "postgres" // the URL of a database to which the broker connects
 )
 
 // Reference is a name in a definition.

@@ -178,13 +178,13 @@ func (j *job) admit(ctx context.Context) error {
 	return j.source.Check(ctx)
 }
 
-// suggestSkip adds a second remedy to a halt at a record.
-func (s *session) suggestSkip(halt error, offset int64) error {
-	return Haltf("%w, or %s", halt, s.skipRemedy(offset))
+// SuggestSkip adds a second remedy to the halt of the named sink at a record.
+func SuggestSkip(halt error, name string, partition int32, offset int64) error {
+	return Haltf("%w, or %s", halt, skipRemedy(name, partition, offset))
 }
 
-func (s *session) skipRemedy(offset int64) string {
-	return fmt.Sprintf("give up the record with 'wasmill sink skip %s --partition %d --offset %d'", s.Name, s.number, offset)
+func skipRemedy(name string, partition int32, offset int64) string {
+	return fmt.Sprintf("give up the record with 'wasmill sink skip %s --partition %d --offset %d'", name, partition, offset)
 }
 
 // skips reports whether a user has skipped a record.
@@ -268,7 +268,7 @@ func (j *job) refuse(ctx context.Context, e *entry, why *Refusal) error {
 			return j.Outputs.WriteDeadLetter(j.requests, letter)
 		})
 		if second, ok := errors.AsType[*Refusal](err); ok {
-			err = haltAt(&e.Record, why, second.Reason+"; correct that topic")
+			err = HaltAt(&e.Record, why, second.Reason+"; correct that topic")
 		}
 	}
 	switch {
@@ -277,7 +277,7 @@ func (j *job) refuse(ctx context.Context, e *entry, why *Refusal) error {
 	case supervise.IsHalt(err) && (j.skips(e.Offset) || j.deleted(e)):
 		j.finish([]*entry{e}, skipped)
 	case supervise.IsHalt(err):
-		return j.suggestSkip(err, e.Offset)
+		return SuggestSkip(err, j.Name, j.number, e.Offset)
 	default:
 		return err
 	}

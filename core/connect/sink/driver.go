@@ -29,8 +29,16 @@ type Driver interface {
 
 // TableDriver commits rows together with their positions. A sink cannot change to or from such a destination.
 type TableDriver interface {
-	// Columns returns where the columns come from, given Env.TopicSubject.
-	Columns(spec api.SinkSpec, topicSubject string) (_ api.IcebergColumns, subject string)
+	// Describe adds the settings that the sink uses to its status, also those that follow from the topic.
+	Describe(spec api.SinkSpec, topic TopicDefaults, status *api.SinkStatus)
+	// CanSkip reports whether the driver obeys Options.Skips.
+	CanSkip() bool
+}
+
+// TopicDefaults are the settings that the topic had when a sink with a TableDriver was created. Later ones change no table.
+type TopicDefaults struct {
+	Subject   string `json:"subject,omitempty"` // value.schema.subject
+	Compacted bool   `json:"compacted,omitempty"`
 }
 
 // ClusterDriver writes records to a topic of a cluster, from which they may return. It calls Env.CheckCluster
@@ -68,8 +76,10 @@ type Env struct {
 	Lineage        Lineage
 	TopicID        uint64
 	TopicCreatedAt time.Time
-	// TopicSubject is the topic's value.schema.subject when the sink was created. Only a TableDriver may use it.
-	TopicSubject string
+	TopicDefaults  TopicDefaults // only for a TableDriver
+	// Generation is metadata.Topic.Generation of the current topic.
+	Generation func(partition int32, offset int64) int32
+	Upgraded   bool // metadata.Image.Upgraded
 	// Partitions is the number of partitions that the topic had when the Env was created.
 	Partitions int32
 	// Subjects returns the current subjects of the topic.

@@ -63,6 +63,9 @@ func (h *History) swap(partition int32, e ending) (old ending) {
 	return old
 }
 
+// SetHalt records the error with which a partition halts the sink, for a Delivery without a Runner.
+func (h *History) SetHalt(partition int32, halt error) { h.swap(partition, ending{halt: halt}) }
+
 // Halt returns the error with which a partition has halted the sink, or nil.
 func (h *History) Halt(partition int32) error {
 	h.mu.Lock()

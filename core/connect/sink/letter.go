@@ -17,9 +17,9 @@ import (
 func DeadLetter(name string, spec api.SinkSpec, r *Record, why *Refusal, withheld bool) (record.Record, error) {
 	switch {
 	case spec.DeadLetterTopic == "":
-		return record.Record{}, haltAt(r, why, "correct the cause or set a dead-letter topic")
+		return record.Record{}, HaltAt(r, why, "correct the cause or set a dead-letter topic")
 	case hopcount.DeadLetters.Get(&r.Record) > hopcount.Max:
-		return record.Record{}, haltAt(r, why,
+		return record.Record{}, HaltAt(r, why,
 			fmt.Sprintf("its dead letters return to the source (header %s), so break that cycle", hopcount.DeadLetters))
 	}
 	message := cmp.Or(why.Summary, why.Reason)
@@ -39,7 +39,8 @@ func DeadLetter(name string, spec api.SinkSpec, r *Record, why *Refusal, withhel
 	return letter, nil
 }
 
-func haltAt(r *Record, why *Refusal, remedy string) error {
+// HaltAt returns the *Halt for a refused record that cannot be passed.
+func HaltAt(r *Record, why *Refusal, remedy string) error {
 	return Haltf("partition %d, offset %d: %w; %s, then resume the sink", r.Partition, r.Offset, why, remedy)
 }
 

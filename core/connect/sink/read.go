@@ -144,8 +144,8 @@ func (c *collector) visit(offset int64, r *record.Record, failure *Refusal) bool
 	case len(c.entries) == c.room.records, offset >= c.room.end:
 		return false
 	case failure != nil && c.Spec.DeadLetterTopic == "" && !c.skips(offset):
-		c.err = c.suggestSkip(Haltf("partition %d, offset %d: %s; correct the view or set a dead-letter topic, then resume the sink",
-			c.number, offset, failure.Reason), offset)
+		c.err = SuggestSkip(Haltf("partition %d, offset %d: %s; correct the view or set a dead-letter topic, then resume the sink",
+			c.number, offset, failure.Reason), c.Name, c.number, offset)
 		return false
 	case failure != nil:
 		r = &record.Record{}

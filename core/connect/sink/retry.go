@@ -148,7 +148,7 @@ func (j *job) countFailure(batch []*entry, err error, request tally) error {
 	}
 	if !blamed && len(batch) == 1 && f.Scope == ScopeRecord && f.MaxAttempts > 0 && !f.OnlyIfBlocking && first.attempts.repeats >= f.MaxAttempts {
 		failed.Err = fmt.Errorf("%w; attempts count only while other records succeed, so wait for them or %s",
-			failed.Err, j.skipRemedy(first.Offset))
+			failed.Err, skipRemedy(j.Name, j.number, first.Offset))
 	}
 	return failed
 }

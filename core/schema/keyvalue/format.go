@@ -43,7 +43,7 @@ func FormatOf(key []byte, decoded bool) string {
 
 // fieldsOf returns the members of a key's payload, or the payload itself if it is no object.
 func fieldsOf(doc *jsondoc.Doc) (fields []jsondoc.Value) {
-	payload := payloadOf(doc.Root())
+	payload := PayloadOf(doc.Root())
 	if !payload.Is('{') {
 		return []jsondoc.Value{payload}
 	}
@@ -82,7 +82,7 @@ func NewSpeller(format string) *Speller {
 	for _, field := range fieldsOf(&doc) {
 		at := doc.Nodes[field.Index].Span
 		next := slot{before: doc.Text[done:at.From], quoted: field.Is('"')}
-		if payloadOf(doc.Root()).Is('{') {
+		if PayloadOf(doc.Root()).Is('{') {
 			next.name, _ = field.Key()
 		}
 		s.slots, done = append(s.slots, next), at.To

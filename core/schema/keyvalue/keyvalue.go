@@ -53,7 +53,7 @@ func (n *Normalizer) Release() {
 //     be a version and an id.
 func (n *Normalizer) Normalize(key []byte, names map[string]string) (k Key) {
 	for k.Text = key; MayBeJSON(k.Text) && len(k.Text) <= maxBytes && n.doc.Parse(k.Text) == nil; {
-		v := payloadOf(n.doc.Root())
+		v := PayloadOf(n.doc.Root())
 		for only := range v.Children {
 			if v.Is('{') && v.Count() == 2 && (only.Is('"') || only.IsNumber()) {
 				v = only
@@ -87,8 +87,8 @@ func MayBeJSON(text []byte) bool {
 	return len(text) > 0 && (text[0] == '{' || text[0] == '[' || text[0] == '"')
 }
 
-// payloadOf returns the payload of Kafka Connect's envelope, or else v.
-func payloadOf(v jsondoc.Value) jsondoc.Value {
+// PayloadOf returns the payload of Kafka Connect's envelope, or else v.
+func PayloadOf(v jsondoc.Value) jsondoc.Value {
 	var schema, payload jsondoc.Value
 	for member := range v.Children {
 		switch string(member.RawKey()) {

@@ -30,7 +30,7 @@ const losses: Record<ConnectorKind, string> = {
   sink: "This deletes the sink's progress, and its remaining records are not delivered. The topic keeps its records.",
   source: "Senders get status 404 from then on. The topic keeps its records.",
 };
-const icebergLoss = "The table keeps its rows and the position. A new sink for the same table continues there.";
+const tableLoss = "The table keeps its rows and the position. A new sink for the same table continues there.";
 
 function Actions({ connector }: { connector: Connector }) {
   const { kind, name } = connector;
@@ -48,7 +48,7 @@ function Actions({ connector }: { connector: Connector }) {
         needs={["delete", kind, name]}
         dialog={(close) => (
           <ConfirmDialog title={`Delete ${kind}`} action="Delete" name={name} onSubmit={remove} onClose={close}>
-            <p>{connector.kind === "sink" && connector.spec?.iceberg ? icebergLoss : losses[kind]}</p>
+            <p>{connector.kind === "sink" && (connector.spec?.iceberg || connector.spec?.postgres) ? tableLoss : losses[kind]}</p>
           </ConfirmDialog>
         )}
       >

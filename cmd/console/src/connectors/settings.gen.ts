@@ -256,7 +256,7 @@ export const settings: Record<ConnectorKind, Setting[]> = {
    "fields": [
     { "path": "iceberg.catalog", "type": "text", "label": "Catalog URL", "hint": "The URL of the Iceberg REST catalog, without '/v1'. The broker's --allow-outbound must permit the host.", "required": true, "ref": "url" },
     { "path": "iceberg.warehouse", "type": "text", "label": "Warehouse", "hint": "The warehouse, if the catalog has several." },
-    { "path": "iceberg.table", "type": "text", "label": "Table", "hint": "The Iceberg table, as NAMESPACE.NAME; created if it does not exist. It cannot contain '#' or '?'.", "required": true },
+    { "path": "iceberg.table", "type": "text", "label": "Table", "hint": "The table, which is created if it does not exist. Write it as NAMESPACE.NAME. It cannot contain '#' or '?'.", "required": true },
     { "path": "iceberg.token_secret", "type": "text", "label": "Token secret", "hint": "The secret with the catalog's bearer token.", "ref": "secret" },
     {
      "path": "iceberg.oauth",
@@ -324,6 +324,35 @@ export const settings: Record<ConnectorKind, Setting[]> = {
      "fields": [
       { "path": "iceberg.headers.values", "type": "map", "label": "Plain catalog headers", "hint": "The catalog headers that hold no credential." },
       { "path": "iceberg.headers.secrets", "type": "map", "label": "Secret catalog headers", "hint": "The catalog headers whose values are in the named secrets.", "ref": "secret" }
+     ]
+    }
+   ]
+  },
+  {
+   "path": "postgres",
+   "type": "variant",
+   "label": "PostgreSQL table",
+   "hint": "Writes to a PostgreSQL table, exactly once.",
+   "summary": "table {table} at {url}",
+   "omits": [ "order", "concurrency", "batch_size" ],
+   "fields": [
+    { "path": "postgres.url", "type": "text", "label": "Database URL", "hint": "The URL of the database, as 'postgres://USER@HOST:PORT/DATABASE'. It can have the parameters 'sslmode' and 'channel_binding', but no password. The broker's --allow-outbound must permit the host.", "required": true, "ref": "postgres" },
+    { "path": "postgres.password_secret", "type": "text", "label": "Password secret", "hint": "The secret with the password of the database user.", "ref": "secret" },
+    { "path": "postgres.table", "type": "text", "label": "Table", "hint": "The table, which is created if it does not exist. Write it as NAME or SCHEMA.NAME.", "required": true },
+    { "path": "postgres.reads", "type": "text", "label": "Reads", "hint": "The meaning of a record. With 'rows', it replaces or deletes the row with its key. With 'events', it is a new row.", "more": true, "default": "rows if the topic is compacted at creation, else events", "options": [ "rows", "events" ] },
+    { "path": "postgres.new_fields", "type": "text", "label": "New fields", "hint": "The handling of a field for which the table has no column.", "more": true, "default": "add if a sink has created the table, else refuse", "options": [ "add", "refuse", "ignore" ] },
+    { "path": "postgres.subject", "type": "text", "label": "Subject", "hint": "The subject whose latest schema gives plain JSON values their types.", "more": true, "default": "the topic's value.schema.subject at creation", "ref": "subject" },
+    {
+     "path": "postgres.tls",
+     "type": "optional",
+     "label": "TLS",
+     "hint": "The authorities and client certificate for the database.",
+     "more": true,
+     "fields": [
+      { "path": "postgres.tls.ca", "type": "pem", "label": "CA certificates", "hint": "The PEM certificates to trust.", "default": "the system's authorities" },
+      { "path": "postgres.tls.certificate", "type": "pem", "label": "Client certificate", "hint": "The PEM certificate chain for mutual TLS." },
+      { "path": "postgres.tls.key_secret", "type": "text", "label": "Key secret", "hint": "The secret with the PEM private key of the client certificate.", "ref": "secret" },
+      { "path": "postgres.tls.server_name", "type": "text", "label": "Server name", "hint": "The name to verify in the remote certificate.", "default": "the host" }
      ]
     }
    ]

@@ -11,7 +11,7 @@ export interface Setting {
   more?: boolean;
   default?: string;
   options?: string[];
-  ref?: "secret" | "input" | "output" | "subject" | "address" | "url";
+  ref?: "secret" | "input" | "output" | "subject" | "address" | "url" | "postgres";
   summary?: string;
   omits?: string[];
   fields?: Setting[];

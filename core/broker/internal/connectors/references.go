@@ -22,6 +22,7 @@ func ReferencesOf(spec any) (refs References, _ error) {
 	lists := map[settings.Kind]*[]string{
 		settings.Input: &refs.Reads, settings.Output: &refs.Writes, settings.Secret: &refs.Secrets,
 		settings.Subject: &refs.Subjects, settings.Address: &refs.Addresses, settings.URL: &refs.Addresses,
+		settings.Postgres: &refs.Addresses,
 	}
 	for _, r := range settings.References(spec) {
 		if r.Kind == settings.URL {
@@ -30,6 +31,13 @@ func ReferencesOf(spec any) (refs References, _ error) {
 				return refs, errcode.New(errcode.InvalidRequest, "%s: %s", r.Path, errcode.From(err).Detail)
 			}
 			r.Name = outbound.Address(u)
+		}
+		if r.Kind == settings.Postgres {
+			u, err := outbound.ParsePostgres(r.Name)
+			if err != nil {
+				return refs, err
+			}
+			r.Name = u.Address()
 		}
 		if r.Kind == settings.Secret {
 			refs.secretPaths = append(refs.secretPaths, r.Path)

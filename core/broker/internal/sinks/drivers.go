@@ -1,6 +1,7 @@
 package sinks
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/wasmill/wasmill/core/api"
@@ -10,13 +11,16 @@ import (
 	"github.com/wasmill/wasmill/core/connect/sink/httpsink"
 	"github.com/wasmill/wasmill/core/connect/sink/iceberg"
 	"github.com/wasmill/wasmill/core/connect/sink/kafkasink"
+	"github.com/wasmill/wasmill/core/connect/sink/postgres"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/guard/awsauth"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // drivers has the destinations by their keys in api.SinkSpec.
-var drivers = map[string]sink.Driver{"http": httpsink.Driver, "kafka": kafkasink.Driver, "iceberg": iceberg.Driver{}}
+var drivers = map[string]sink.Driver{
+	"http": httpsink.Driver, "kafka": kafkasink.Driver, "iceberg": iceberg.Driver{}, "postgres": postgres.Driver{},
+}
 
 type driver struct {
 	sink.Driver
@@ -49,7 +53,11 @@ func (s *Service) envOf(ctx context.Context, in *connectors.Instance, spec api.S
 		AllowSubject: func(ctx context.Context, subject string) error {
 			return s.Guard.AllowSubject(in.AsCreator(ctx), subject)
 		},
-		TopicID: uint64(topic.ID), TopicCreatedAt: topic.CreatedAt, TopicSubject: start.Subject, Start: start.startOf,
+		TopicID: uint64(topic.ID), TopicCreatedAt: topic.CreatedAt, TopicDefaults: start.TopicDefaults, Start: start.startOf,
+		Upgraded: image.Upgraded(),
+		Generation: func(partition int32, offset int64) int32 {
+			return cmp.Or(s.Image().TopicByID(topic.ID), topic).Generation(partition, offset)
+		},
 		MaxReplyBytes: s.limitOf(replyTopicOf(spec)), CheckCluster: Cycles{s}.guard(in, spec),
 		ReadsLink: Cycles{s}.readsLink(in.Connector.Name),
 		Compile:   func(condition string) (sink.Condition, error) { return s.Reader.Conditions.Compile(ctx, condition) },

@@ -117,7 +117,7 @@ func (s *Service) Merge(
 	status.UncheckedSchemas = s.hasUncheckedSchemas(ctx, spec, start)
 	d, _ := driverOf(spec)
 	if table, ok := d.Driver.(sink.TableDriver); ok && sight.Spec {
-		status.Columns, status.Subject = table.Columns(spec, start.Subject)
+		table.Describe(spec, start.TopicDefaults, &status)
 	}
 	return status
 }

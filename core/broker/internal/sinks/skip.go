@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/connect/sink"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -29,7 +30,8 @@ func (s *Service) Skip(
 	if spec == nil || found.Status == nil || json.Unmarshal(*found.Status, &status) != nil {
 		return nil, errUnknownProgress
 	}
-	if d, _ := driverOf(*spec); d.writesTable() {
+	d, _ := driverOf(*spec)
+	if table, ok := d.Driver.(sink.TableDriver); ok && !table.CanSkip() {
 		return nil, invalid("%s cannot skip a record; set a dead-letter topic, then resume the sink", d.variant.Variant)
 	}
 	if err := checkSkip(*change.Skip, status.Partitions); err != nil {

@@ -77,7 +77,7 @@ func (s *Service) Verify(ctx context.Context, in *connectors.Instance, spec api.
 	}
 	start, err := setupOf(in.Connector)
 	if err != nil { // a new sink has none
-		start = setup{Subject: topic.Config.ValueSubject, ChecksSchemas: true}
+		start = setup{TopicDefaults: s.defaultsOf(topic), ChecksSchemas: true}
 	}
 	d, driverErr := driverOf(spec)
 	env, envErr := s.envOf(ctx, in, spec, topic.Meta, start)

@@ -10,8 +10,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
+	"github.com/wasmill/wasmill/core/connect/sink"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -24,9 +26,7 @@ type setup struct {
 	Topic metadata.TopicID `json:"topic"` // whose partitions hold the positions
 	// Offsets are the start positions, by partition. Partitions that were added later start at 0.
 	Offsets []int64 `json:"offsets"`
-	// Subject is the topic's value.schema.subject when a sink that writes a table was created. A later one changes
-	// no columns.
-	Subject string `json:"subject,omitempty"`
+	sink.TopicDefaults
 	// ChecksSchemas is described at sink.Env.
 	ChecksSchemas bool `json:"checks_schemas,omitempty"`
 }
@@ -56,7 +56,7 @@ func (s *Service) Setup(ctx context.Context, in *connectors.Instance, spec api.S
 	}
 	result := setup{Topic: topic.ID, Offsets: make([]int64, len(topic.Places)), ChecksSchemas: true}
 	if d, _ := driverOf(spec); d.writesTable() {
-		result.Subject = topic.Config.ValueSubject
+		result.TopicDefaults = s.defaultsOf(topic)
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(16)
@@ -73,6 +73,12 @@ func (s *Service) Setup(ctx context.Context, in *connectors.Instance, spec api.S
 		return nil, invalid("start_from is offset %d, but no partition of %q has passed offset %d", start.Offset, spec.Topic, end)
 	}
 	return json.Marshal(result)
+}
+
+func (s *Service) defaultsOf(topic *catalog.TopicState) sink.TopicDefaults {
+	return sink.TopicDefaults{
+		Subject: topic.Config.ValueSubject, Compacted: topic.Config.Cleanup != metadata.CleanupDelete && s.Image().Upgraded(),
+	}
 }
 
 func (s *Service) resolveStart(ctx context.Context, topic string, number int32, start metadata.Start) (int64, error) {

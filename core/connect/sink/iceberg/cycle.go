@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/connect/sink"
+	"github.com/wasmill/wasmill/core/connect/sink/tablesink"
 )
 
 // cycle is the work for one commit.
@@ -25,7 +26,7 @@ type cursor struct {
 	sink.Partition
 	number   int32
 	stored   string // the table's property; "" for none
-	from, at position
+	from, at tablesink.Position
 	readTo   int64    // the offset after the last record that the cycle has read; 0 for none
 	passed   []passed // only without a stored position
 	failure  error    // of the last scan
@@ -109,7 +110,7 @@ func (c *cycle) seek(ctx context.Context, cur *cursor) error {
 	}
 	// The source partition keeps a copy for descriptions, which then need no catalog.
 	cur.at = cur.from
-	if current := sink.PositionOf(saved.Origin, cur.at.progress()); current != saved {
+	if current := sink.PositionOf(saved.Origin, cur.at.Progress()); current != saved {
 		if err := cur.Save(ctx, current); err != nil {
 			c.Logger.Debug("cannot save the progress of a sink", "partition", cur.number, "error", err)
 		}
@@ -117,37 +118,16 @@ func (c *cycle) seek(ctx context.Context, cur *cursor) error {
 	return nil
 }
 
-// continuation returns the table's position in terms of this cluster's log. After a restore or a recovery, other records
-// may have taken offsets that the table has passed. seen is the next offset that this cluster last found in the table.
-func (c *cycle) continuation(ctx context.Context, cur *cursor, property string, seen int64) (position, error) {
+// continuation returns the table's position in terms of this cluster's log.
+func (c *cycle) continuation(ctx context.Context, cur *cursor, property string, seen int64) (tablesink.Position, error) {
 	p, err := decodePosition(property, cur.stored)
-	if err != nil {
-		return p, err
+	if err == nil {
+		p, err = p.Continuation(ctx, cur.Partition, c.Lineage, seen)
 	}
-	if p.Cluster != "" && !c.Lineage.Includes(p.Cluster) {
-		return p, writtenByCopy(property)
-	}
-	valid, err := cur.Validate(p.LeaderEpoch, p.Next)
-	switch {
-	case err != nil:
-		return p, err
-	case p.Cluster != c.Lineage.Name():
-		p.Next, p.Last, p.Fingerprint = valid, 0, 0
-	case valid != p.Next: // only durable records are delivered, so this log has never had the missing ones
-		return p, writtenByCopy(property)
-	case p.Next != seen && p.Fingerprint != 0:
-		var fingerprint uint64
-		var known bool
-		if fingerprint, known, err = cur.Fingerprint(ctx, p.Last); err == nil && known && fingerprint != p.Fingerprint {
-			err = writtenByCopy(property)
-		}
+	if errors.Is(err, tablesink.ErrOtherCopy) {
+		err = sink.Haltf("the table property %s %w; choose another table, or correct the property as described in the manual", property, err)
 	}
 	return p, err
-}
-
-func writtenByCopy(property string) error {
-	return sink.Haltf("the table property %s was written by another copy of this cluster, whose offsets name other records, "+
-		"so rows could be lost or written twice; choose another table, or correct the property as described in the manual", property)
 }
 
 // stamp records who has reached a cursor's position, and by which record.
@@ -283,7 +263,7 @@ func (c *cycle) finish(ctx context.Context) error {
 			if err := c.stamp(ctx, cur); err != nil {
 				return err
 			}
-			c.commit.from[property], c.commit.to[property] = cur.stored, cur.at.encode()
+			c.commit.from[property], c.commit.to[property] = cur.stored, cur.at.Encode()
 		}
 	}
 	if len(c.commit.to) == 0 {
@@ -332,7 +312,7 @@ func (c *cycle) count(ctx context.Context) {
 		c.Counters.DeadLettered.Add(cur.at.DeadLettered - cur.from.DeadLettered)
 		c.Counters.Skipped.Add(cur.at.Skipped - cur.from.Skipped)
 		if saved, err := cur.Load(ctx); err == nil && cur.at != cur.from {
-			_ = cur.Save(ctx, sink.PositionOf(saved.Origin, cur.at.progress())) // otherwise the next cycle does it
+			_ = cur.Save(ctx, sink.PositionOf(saved.Origin, cur.at.Progress())) // otherwise the next cycle does it
 		}
 	}
 }

@@ -3,11 +3,10 @@ package iceberg
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"fmt"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/connect/sink"
+	"github.com/wasmill/wasmill/core/connect/sink/tablesink"
 	"github.com/wasmill/wasmill/core/schema"
 	"github.com/wasmill/wasmill/core/schema/serde"
 )
@@ -25,21 +24,23 @@ func withColumns(spec api.SinkSpec, subject string) api.SinkSpec {
 	return spec
 }
 
-// Columns implements sink.TableDriver.
-func (Driver) Columns(spec api.SinkSpec, topicSubject string) (_ api.IcebergColumns, subject string) {
-	d := withColumns(spec, topicSubject).Iceberg
-	if d.Columns == api.IcebergColumnsRaw {
-		return d.Columns, ""
+// Describe implements sink.TableDriver.
+func (Driver) Describe(spec api.SinkSpec, topic sink.TopicDefaults, status *api.SinkStatus) {
+	d := withColumns(spec, topic.Subject).Iceberg
+	if status.Columns = d.Columns; d.Columns != api.IcebergColumnsRaw {
+		status.Subject = d.Subject
 	}
-	return d.Columns, d.Subject
 }
+
+// CanSkip implements sink.TableDriver.
+func (Driver) CanSkip() bool { return false }
 
 // Verify implements sink.Driver. It refuses to give the table of an existing sink the other kind of columns.
 func (Driver) Verify(ctx context.Context, env sink.Env, old *api.SinkSpec) error {
-	spec := withColumns(env.Spec, env.TopicSubject)
+	spec := withColumns(env.Spec, env.TopicDefaults.Subject)
 	d := spec.Iceberg
 	if old != nil && old.Iceberg != nil {
-		if was := withColumns(*old, env.TopicSubject).Iceberg; was.Table == d.Table && was.Columns != d.Columns {
+		if was := withColumns(*old, env.TopicDefaults.Subject).Iceberg; was.Table == d.Table && was.Columns != d.Columns {
 			return invalid("table %s has %s columns, and this change would give it %s columns; choose another table", d.Table, was.Columns, d.Columns)
 		}
 	}
@@ -73,21 +74,14 @@ func latestType(ctx context.Context, schemas *serde.Cache, d *api.IcebergDestina
 
 // Open implements sink.Driver.
 func (Driver) Open(env sink.Env, o sink.Options) (sink.Delivery, error) {
-	o.Spec = withColumns(o.Spec, env.TopicSubject)
+	o.Spec = withColumns(o.Spec, env.TopicDefaults.Subject)
 	table, err := NewTable(o.Spec, env)
 	if err != nil {
 		return nil, err
 	}
-	stream := streamOf(env, o.Spec.Topic)
+	stream := tablesink.Stream(env, o.Spec.Topic)
 	return &Runner{
 		Options: o, Stream: stream, Lineage: env.Lineage, Table: table, Schemas: env.Schemas, Start: env.Start,
-		TopicStream: streamOf(env, env.Subjects().Topic), expiry: expiry{table: table, stream: stream},
+		TopicStream: tablesink.Stream(env, env.Subjects().Topic), expiry: expiry{table: table, stream: stream},
 	}, nil
-}
-
-// streamOf returns the Runner.Stream for the topic or one of its views. A restored cluster has another id, but the same
-// topics. The time tells the topics of other clusters apart.
-func streamOf(env sink.Env, name string) string {
-	digest := sha256.Sum256(fmt.Appendf(nil, "%d\n%d\n%s", env.TopicID, env.TopicCreatedAt.UnixMilli(), name))
-	return fmt.Sprintf("%x", digest[:8])
 }

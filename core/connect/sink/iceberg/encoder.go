@@ -11,6 +11,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/connect/sink"
 	"github.com/wasmill/wasmill/core/connect/sink/iceberg/rows"
+	"github.com/wasmill/wasmill/core/connect/sink/tablesink"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/schema"
 	"github.com/wasmill/wasmill/core/schema/serde"
@@ -31,15 +32,15 @@ type encoder struct {
 	*Runner
 	files
 	held  heldMemory
-	plans map[valueType]*rows.Plan // for files.shape
-	plain plainTypes
+	plans map[tablesink.ValueType]*rows.Plan // for files.shape
+	plain tablesink.PlainTypes
 	text  []byte
 	// stopped is set if the cycle has halted before a record, with all earlier ones accounted for.
 	stopped bool
 }
 
 func (e *encoder) reshape(ctx context.Context, s *shape) error {
-	e.plans = map[valueType]*rows.Plan{}
+	e.plans = map[tablesink.ValueType]*rows.Plan{}
 	return e.files.reshape(ctx, s)
 }
 
@@ -54,10 +55,10 @@ type scan struct {
 
 	letters     []record.Record
 	letterBytes int
-	unplanned   *valueType // of the next record
-	failure     error      // that a later scan may not meet
-	halt        error      // because of the next record
-	fatal       error      // that ends the cycle without a commit
+	unplanned   *tablesink.ValueType // of the next record
+	failure     error                // that a later scan may not meet
+	halt        error                // because of the next record
+	fatal       error                // that ends the cycle without a commit
 }
 
 // advance reads a partition once. An error ends the cycle.
@@ -142,7 +143,7 @@ func (s *scan) visit(offset int64, r *record.Record, failure *sink.Refusal) bool
 // write adds a row, or returns why it cannot, or sets unplanned or failure.
 func (s *scan) write(row rows.Row) error {
 	if id, err := schema.ID(row.Value); err == nil {
-		if row.Plan = s.plans[valueType{TypeID: serde.TypeID{Schema: id}}]; row.Plan != nil {
+		if row.Plan = s.plans[tablesink.ValueType{TypeID: serde.TypeID{Schema: id}}]; row.Plan != nil {
 			if added, err := s.addAvro(row); added || err != nil {
 				return err
 			}
@@ -159,7 +160,7 @@ func (s *scan) decode(row *rows.Row) (err error) {
 	if s.Table.format == rows.Raw || row.Value == nil {
 		return nil
 	}
-	var id valueType
+	var id tablesink.ValueType
 	if _, unframed := schema.ID(row.Value); unframed == nil || s.Spec.Iceberg.Subject == "" {
 		var typed schema.Typed
 		if typed, id.TypeID, err = s.session.DecodeWithChoices(s.text, row.Value); err != nil {
@@ -168,12 +169,12 @@ func (s *scan) decode(row *rows.Row) (err error) {
 		s.text, row.JSON, row.Choices = typed.JSON, typed.JSON, typed.Choices
 	} else {
 		if !s.refreshed {
-			if s.failure = s.plain.refresh(s.session, s.Spec.Iceberg.Subject); s.failure != nil {
+			if s.failure = s.plain.Refresh(s.session, s.Spec.Iceberg.Subject); s.failure != nil {
 				return s.failure
 			}
 			s.refreshed = true
 		}
-		id, row.JSON, row.Plain = s.plain.typeOf(row.Value), row.Value, true
+		id, row.JSON, row.Plain = s.plain.TypeOf(row.Value), row.Value, true
 	}
 	if row.Plan = s.plans[id]; row.Plan == nil {
 		s.unplanned = new(id)
@@ -184,12 +185,9 @@ func (s *scan) decode(row *rows.Row) (err error) {
 // plan prepares the table for the type of the next record.
 func (s *scan) plan(ctx context.Context) {
 	id := *s.unplanned
-	values, err := s.session.TypeWithHistory(id.TypeID, cmp.Or(s.Spec.Iceberg.Subject, s.Spec.Topic+"-value"))
+	values, err := id.Load(s.session, cmp.Or(s.Spec.Iceberg.Subject, s.Spec.Topic+"-value"))
 	var next *shape
 	if err == nil {
-		for range id.unwrapped {
-			values = cmp.Or(values.Unwrapped(), values)
-		}
 		next, err = s.Table.evolve(ctx, values)
 	}
 	if supervise.IsHalt(err) {

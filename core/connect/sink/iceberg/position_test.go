@@ -10,13 +10,17 @@ import (
 	"github.com/wasmill/wasmill/core/api/settings"
 	"github.com/wasmill/wasmill/core/connect/sink"
 	"github.com/wasmill/wasmill/core/connect/sink/iceberg/catalog"
+	"github.com/wasmill/wasmill/core/connect/sink/tablesink"
 )
 
 func TestPositionGolden(t *testing.T) {
 	const text = `{"version":1,"cluster":"c/0","next_offset":2,"leader_epoch":3,"delivered":4,"filtered":5,"dead_lettered":6,"refused_in_row":7,"skipped":8,"skipped_at":9,"last_offset":1,"fingerprint":"11","topic":"ab"}`
-	want := position{1, "c/0", 2, 3, 4, 5, 6, 7, 8, 9, 1, 11, "ab"}
-	if got, err := decodePosition("p", text); err != nil || got != want || want.encode() != text {
-		t.Errorf("%+v, %v; encoded as %s", got, err, want.encode())
+	want := tablesink.Position{
+		Version: 1, Cluster: "c/0", Next: 2, LeaderEpoch: 3, Delivered: 4, Filtered: 5, DeadLettered: 6, RefusedInRow: 7,
+		Skipped: 8, SkippedAt: 9, Last: 1, Fingerprint: 11, Topic: "ab",
+	}
+	if got, err := decodePosition("p", text); err != nil || got != want || want.Encode() != text {
+		t.Errorf("%+v, %v; encoded as %s", got, err, want.Encode())
 	}
 	if got := propertyOf("ab", 12); got != "wasmill.position.ab.12" {
 		t.Error(got)

@@ -1307,7 +1307,7 @@ export interface IcebergDestination {
   catalog: string;
   /** The warehouse, if the catalog has several. */
   warehouse?: string;
-  /** The Iceberg table, as NAMESPACE.NAME; created if it does not exist. It cannot contain '#' or '?'. */
+  /** The table, which is created if it does not exist. Write it as NAMESPACE.NAME. It cannot contain '#' or '?'. */
   table: string;
   /** The secret with the catalog's bearer token. */
   token_secret?: string;
@@ -1833,6 +1833,22 @@ export interface PluginList {
   plugins: Plugin[];
 }
 
+export interface PostgresDestination {
+  /** The URL of the database, as 'postgres://USER@HOST:PORT/DATABASE'. It can have the parameters 'sslmode' and 'channel_binding', but no password. */
+  url: string;
+  /** The secret with the password of the database user. */
+  password_secret?: string;
+  /** The table, which is created if it does not exist. Write it as NAME or SCHEMA.NAME. */
+  table: string;
+  /** The meaning of a record. With 'rows', it replaces or deletes the row with its key. With 'events', it is a new row. Default: rows if the topic is compacted at creation, else events. */
+  reads?: "rows" | "events";
+  /** The handling of a field for which the table has no column. Default: add if a sink has created the table, else refuse. */
+  new_fields?: "add" | "refuse" | "ignore";
+  /** The subject whose latest schema gives plain JSON values their types. Default: the topic's value.schema.subject at creation. */
+  subject?: string;
+  tls?: ClientTLS;
+}
+
 /** ProblemAction is a request that can end a problem. skip: give up the record. dead_letter: skip the record, and keep it in a topic. acknowledge: accept a loss. take_over: store a connector again as the caller, and resume it. maintenance: put a broker into maintenance mode. */
 export type ProblemAction = "resume" | "skip" | "dead_letter" | "acknowledge" | "take_over" | "maintenance";
 
@@ -2296,13 +2312,16 @@ export interface SinkPartition {
   error?: string;
 }
 
-/** SinkSkip names a record that an HTTP or Kafka sink gives up at its next failure. The record goes to the sink's dead-letter topic, or is discarded if that is impossible. */
+/** SinkReads says what a record means for a table. rows: it replaces the row with its key, and a tombstone deletes that row. events: it is appended. */
+export type SinkReads = "rows" | "events";
+
+/** SinkSkip names a record that an HTTP, Kafka or PostgreSQL sink gives up at its next failure. The record goes to the sink's dead-letter topic, or is discarded if that is impossible. */
 export interface SinkSkip {
   partition: number;
   offset: number;
 }
 
-/** Needs exactly one of http, kafka and iceberg. With iceberg, it has no order, concurrency or batch_size. */
+/** Needs exactly one of http, kafka, iceberg and postgres. With iceberg, it has no order, concurrency or batch_size. With postgres, it has no order, concurrency or batch_size. */
 export interface SinkSpec {
   /** The topic or view to deliver. It cannot be changed. */
   topic: string;
@@ -2375,6 +2394,7 @@ export interface SinkSpec {
     ignore_schemas?: boolean;
   };
   iceberg?: IcebergDestination;
+  postgres?: PostgresDestination;
   /** The records that are delivered in order. With 'key', a record waits for the earlier records of its partition with the same key, if it has one. With 'partition', it waits for all. Default: key. */
   order?: "key" | "partition" | "none";
   /** The maximum number of requests in flight in the cluster. Each broker can send at least one. Default: 16. */
@@ -2404,7 +2424,9 @@ export interface SinkStatus {
   unchecked_schemas?: boolean;
   /** The columns that an Iceberg sink uses, also if its definition leaves them to the default. */
   columns?: IcebergColumns;
-  /** The subject that an Iceberg sink uses, also if its definition leaves it to the default. */
+  /** What a record means for a PostgreSQL sink, also if its definition leaves that to the default. */
+  reads?: SinkReads;
+  /** The subject that an Iceberg or PostgreSQL sink uses, also if its definition leaves it to the default. */
   subject?: string;
 }
 

@@ -16,7 +16,7 @@ import (
 )
 
 var kind = connectors.Kind[api.SinkSpec, api.SinkStatus]{
-	Kind: api.KindSink, Example: "billing", Loss: "its position, unless that is in an Iceberg table",
+	Kind: api.KindSink, Example: "billing", Loss: "its position, unless that is kept with a table",
 	Columns: table.Row{"topic", "destination", "lag", "delivered", "dead-lettered"}, Row: row, Show: show,
 }
 
@@ -72,6 +72,9 @@ func show(w io.Writer, s *api.Sink) error {
 		line("To", destination(spec))
 		if spec.Iceberg != nil {
 			showIceberg(line, spec, cmp.Or(s.Status, new(api.SinkStatus)))
+		}
+		if spec.Postgres != nil {
+			showPostgres(line, spec.Postgres, cmp.Or(s.Status, new(api.SinkStatus)))
 		}
 		if spec.Concurrency != 0 {
 			line("Requests", fmt.Sprintf("concurrency %d, batch size %d, order %s, timeout %s",

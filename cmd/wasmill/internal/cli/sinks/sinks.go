@@ -1,4 +1,4 @@
-// Package sinks implements the commands that deliver topics to HTTP endpoints, Kafka clusters and Iceberg tables.
+// Package sinks implements the commands that deliver topics to HTTP endpoints, Kafka clusters, PostgreSQL and Iceberg.
 package sinks
 
 import (
@@ -23,10 +23,10 @@ import (
 func Commands(e *env.Env) []*cobra.Command {
 	cmd := cmdline.AsGroup(&cobra.Command{
 		Use:   "sink",
-		Short: "Deliver topics to HTTP endpoints, Kafka clusters and Iceberg tables",
-		Long: `Deliver topics to HTTP endpoints, Kafka clusters and Iceberg tables. A sink sends each record of a
-topic or view at least once, and to an Iceberg table exactly once. The brokers must allow its
-addresses with --allow-outbound.`,
+		Short: "Deliver topics to HTTP endpoints, Kafka clusters, PostgreSQL and Iceberg",
+		Long: `Deliver topics to HTTP endpoints, Kafka clusters, PostgreSQL and Iceberg. A sink sends each record
+of a topic or view at least once, and to a table exactly once. The brokers must allow its addresses
+with --allow-outbound.`,
 		Example: "  wasmill sink list",
 	})
 	cmd.AddCommand(createCommand(e), alterCommand(e), skipCommand(e))
@@ -45,7 +45,8 @@ func createCommand(e *env.Env) *cobra.Command {
 permissions.`,
 		Example: `  wasmill sink create billing --topic orders --url https://billing.example.com/orders --signing-secret billing-key
   wasmill sink create export --topic orders --kafka kafka-1:9092 --remote-topic orders-copy
-  wasmill sink create lake --topic orders --iceberg https://catalog.example.com --table shop.orders`,
+  wasmill sink create lake --topic orders --iceberg https://catalog.example.com --table shop.orders
+  wasmill sink create db --topic orders --postgres postgres://wasmill@db.example.com/shop --password-secret db-password --table orders`,
 		Args:              cmdline.Args(1, 1),
 		ValidArgsFunction: e.Arguments(kind.Names),
 		RunE: func(cmd *cobra.Command, given []string) error {
@@ -99,7 +100,7 @@ func sharesTLS(spec api.SinkSpec) bool {
 }
 
 func restartAdvice(spec api.SinkSpec) string {
-	if spec.Iceberg != nil {
+	if spec.Iceberg != nil || spec.Postgres != nil {
 		return "delete it and create it again with a new table"
 	}
 	return "delete it and create it again"

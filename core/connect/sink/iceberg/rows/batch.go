@@ -7,6 +7,7 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
+	"github.com/wasmill/wasmill/core/connect/sink/tablesink"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/schema"
 	"github.com/wasmill/wasmill/core/schema/jsondoc"
@@ -180,7 +181,7 @@ func (b *Batch) addValue(r Row) error {
 	if len(b.text) > extraLimit(root) {
 		return fmt.Errorf("column %s would exceed %d bytes; split the record, or shorten its keys", content.path, extraLimit(root))
 	}
-	if !isJSON(b.text) {
+	if !tablesink.IsJSON(b.text) {
 		return errors.New("the value is not valid JSON")
 	}
 	return b.bytes(content, b.text, 0)

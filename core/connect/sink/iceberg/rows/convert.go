@@ -3,37 +3,29 @@ package rows
 import (
 	"bytes"
 	"encoding/hex"
-	"encoding/json"
-	"regexp"
-	"slices"
 	"strconv"
 	"unicode/utf8"
 
 	"github.com/apache/iceberg-go"
 
+	"github.com/wasmill/wasmill/core/connect/sink/tablesink"
 	"github.com/wasmill/wasmill/core/schema"
 	"github.com/wasmill/wasmill/core/schema/jsondoc"
 )
 
-// fit says how well a column holds a value.
-type fit uint8
+type fit = tablesink.Fit
 
 const (
-	unfit fit = iota
-	held
-	// approximated means that the column has the nearest value, so the original must be kept among the extra members.
-	// Refusing it would reject the nanoseconds of most Go and Java producers.
-	approximated
+	unfit = tablesink.Unfit
+	held  = tablesink.Held
+	// approximated values must also be kept among the extra members. Refusing them would reject the nanoseconds of most
+	// Go and Java producers.
+	approximated = tablesink.Approximated
 	// heldIfDecoded is an integer that is not a float, but is the JSON form of one.
-	heldIfDecoded
+	heldIfDecoded = approximated + 1
 )
 
-func heldIf(ok bool) fit {
-	if ok {
-		return held
-	}
-	return unfit
-}
+func heldIf(ok bool) fit { return tablesink.HeldIf(ok) }
 
 // converter returns a JSON value that is not null as the value of a column. The bytes of the result may be those of v.
 type converter func(v jsondoc.Value) (datum, fit)
@@ -134,7 +126,9 @@ func keyConverterFor(to iceberg.Type) keyConverter {
 	}
 }
 
-func jsonText(v jsondoc.Value) (datum, fit) { return datum{bytes: v.Raw()}, heldIf(isJSON(v.Raw())) }
+func jsonText(v jsondoc.Value) (datum, fit) {
+	return datum{bytes: v.Raw()}, heldIf(tablesink.IsJSON(v.Raw()))
+}
 
 // textConverter gives a string column the content of a string, and the JSON of anything else.
 func textConverter(from *schema.DataType) converter {
@@ -156,7 +150,7 @@ func textConverter(from *schema.DataType) converter {
 
 func content(v jsondoc.Value) (datum, fit) {
 	text, ok := v.Text()
-	if ok && hasUnpairedSurrogate(v.Raw(), text) {
+	if ok && tablesink.HasUnpairedSurrogate(v.Raw(), text) {
 		return datum{bytes: text}, approximated
 	}
 	return datum{bytes: text}, heldIf(ok)
@@ -165,17 +159,5 @@ func content(v jsondoc.Value) (datum, fit) {
 // keyOf returns the name of a member, or false if UTF-8 cannot hold it.
 func keyOf(v jsondoc.Value) ([]byte, bool) {
 	key, ok := v.Key()
-	return key, ok && !hasUnpairedSurrogate(v.RawKey(), key)
+	return key, ok && !tablesink.HasUnpairedSurrogate(v.RawKey(), key)
 }
-
-// escapes matches a pair of surrogates, the start of an unpaired one, or the start of another escape.
-var escapes = regexp.MustCompile(`\\u[dD][89abAB]..\\u[dD][c-fC-F]|\\u[dD][89a-fA-F]|\\.`)
-
-// hasUnpairedSurrogate reports whether U+FFFD in the text of a JSON string has replaced a part of it.
-func hasUnpairedSurrogate(quoted, text []byte) bool {
-	return len(text)+len(`""`) != len(quoted) && bytes.ContainsRune(text, utf8.RuneError) &&
-		slices.ContainsFunc(escapes.FindAll(quoted, -1), func(escape []byte) bool { return len(escape) == len(`\ud8`) })
-}
-
-// isJSON checks what jsondoc leaves to the reader: strings and numbers.
-func isJSON(text []byte) bool { return utf8.Valid(text) && json.Valid(text) }

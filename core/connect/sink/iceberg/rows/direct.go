@@ -6,6 +6,7 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/parquet-go/parquet-go"
 
+	"github.com/wasmill/wasmill/core/connect/sink/tablesink"
 	"github.com/wasmill/wasmill/core/schema"
 )
 
@@ -70,7 +71,7 @@ func (b *Batch) avroValue(to *binding, repeated int) bool {
 	how := held
 	if to.source.Unit != 0 {
 		var micros int64
-		if micros, how = countMicroseconds(number, to.source); to.source.Kind != schema.KindDate {
+		if micros, how = tablesink.CountMicroseconds(number, to.source); to.source.Kind != schema.KindDate {
 			number = micros
 		}
 		if to.kind == parquet.ByteArray {

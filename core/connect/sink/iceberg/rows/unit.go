@@ -7,6 +7,7 @@ import (
 
 	"github.com/apache/iceberg-go"
 
+	"github.com/wasmill/wasmill/core/connect/sink/tablesink"
 	"github.com/wasmill/wasmill/core/schema"
 	"github.com/wasmill/wasmill/core/schema/jsondoc"
 )
@@ -67,7 +68,7 @@ func unitConverter(convert converter, from, to time.Duration) converter {
 	factor, divisor := int64(max(from/to, 1)), int64(max(to/from, 1))
 	return func(v jsondoc.Value) (datum, fit) {
 		n, isInteger := integer(v)
-		n, inRange := scale(n, factor)
+		n, inRange := tablesink.Scale(n, factor)
 		n, rest := n/divisor, n%divisor
 		if rest < 0 {
 			n--

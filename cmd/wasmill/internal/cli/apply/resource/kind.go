@@ -66,7 +66,7 @@ var Kinds = []*Kind{
 	{Name: KindDerivation, Section: section[Derivation]("derivations", "Derivations."), ACLType: "derivation",
 		list: listDerivations, Loss: "its position and state"},
 	{Name: KindSink, Section: section[Sink]("sinks", "Sinks."), ACLType: "sink", list: listConnectors[Sink], Offline: true,
-		Loss: "its position, unless that is in an Iceberg table"},
+		Loss: "its position, unless that is kept with a table"},
 	{Name: KindSource, Section: section[Source]("sources", "Webhook sources."), ACLType: "source", list: listConnectors[Source],
 		Offline: true},
 	{Name: KindQuota, Section: section[Quota]("quotas", "Quotas of users."), ACLType: "security", list: listQuotas},

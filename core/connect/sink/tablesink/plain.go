@@ -1,27 +1,41 @@
-package iceberg
+package tablesink
 
 import (
+	"cmp"
+
 	"github.com/wasmill/wasmill/core/schema"
 	"github.com/wasmill/wasmill/core/schema/jsondoc"
 	"github.com/wasmill/wasmill/core/schema/serde"
 )
 
-// valueType identifies the type of a row's value.
-type valueType struct {
+// ValueType identifies the type of a row's value.
+type ValueType struct {
 	serde.TypeID
-	unwrapped int // the number of the schema's envelopes that the value lacks
+	Unwrapped int // the number of the schema's envelopes that the value lacks
 }
 
-// plainTypes finds the types of plain JSON values in the latest schema of a subject. If that describes change events, a
+// Load describes the type, with its history in a subject. The result must not be modified.
+func (t ValueType) Load(session *serde.Session, subject string) (*schema.DataType, error) {
+	values, err := session.TypeWithHistory(t.TypeID, subject)
+	if err != nil {
+		return nil, err
+	}
+	for range t.Unwrapped {
+		values = cmp.Or(values.Unwrapped(), values)
+	}
+	return values, nil
+}
+
+// PlainTypes finds the types of plain JSON values in the latest schema of a subject. If that describes change events, a
 // value can also be the row that unwrap has taken from an event. Not safe for concurrent use.
-type plainTypes struct {
+type PlainTypes struct {
 	latest serde.Latest
-	names  []map[string]bool // of the fields, by valueType.unwrapped
+	names  []map[string]bool // of the fields, by ValueType.Unwrapped
 	doc    jsondoc.Doc
 }
 
-// refresh adopts every registration before the call.
-func (p *plainTypes) refresh(session *serde.Session, subject string) error {
+// Refresh adopts every registration before the call.
+func (p *PlainTypes) Refresh(session *serde.Session, subject string) error {
 	latest, err := session.Latest(subject, p.latest)
 	if err != nil || latest == p.latest {
 		return err
@@ -47,9 +61,9 @@ func fieldNames(t *schema.DataType) map[string]bool {
 	return names
 }
 
-// typeOf returns the outermost of the types that declare the most members of a value.
-func (p *plainTypes) typeOf(value []byte) valueType {
-	t := valueType{TypeID: serde.TypeID{Schema: p.latest.ID}}
+// TypeOf returns the outermost of the types that declare the most members of a value.
+func (p *PlainTypes) TypeOf(value []byte) ValueType {
+	t := ValueType{TypeID: serde.TypeID{Schema: p.latest.ID}}
 	if len(p.names) == 1 || p.doc.Parse(value) != nil || !p.doc.Root().Is('{') {
 		return t
 	}
@@ -62,7 +76,7 @@ func (p *plainTypes) typeOf(value []byte) valueType {
 			}
 		}
 		if declared > most {
-			t.unwrapped, most = unwrapped, declared
+			t.Unwrapped, most = unwrapped, declared
 		}
 	}
 	return t
