@@ -48,8 +48,8 @@ func (s *session) checkDigests() error {
 	return nil
 }
 
-// digestOf returns a Record.Digest. Its definition must never change.
-func digestOf(r *record.Record) uint64 {
+// DigestOf returns a Record.Digest. Its definition must never change.
+func DigestOf(r *record.Record) uint64 {
 	digest := xxhash.New()
 	addNumber := func(n int64) {
 		var b [8]byte

@@ -64,7 +64,7 @@ func (s *session) fill(ctx context.Context) (err error) {
 	c.preparation = s.beginPreparation(ctx)
 	next, err := s.source.Scan(ctx, Scan{
 		From: unread[0].from, MaxBytes: int(min(want/2, s.bytesFor(c.room.records))), Wants: unread.contains, Visit: c.visit,
-		Identify: func(stored *record.Record) { c.digest = digestOf(stored) },
+		Identify: func(stored *record.Record) { c.digest = DigestOf(stored) },
 	})
 	c.preparation.Close()
 	c.lease.Release(c.lease.Bytes() - c.weight)

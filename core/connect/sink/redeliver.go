@@ -15,7 +15,7 @@ func (r *Runner) Redeliver(ctx context.Context, record *Record) (ofRecord bool, 
 	}
 	r.shareRate(len(led), total)
 	if r.Upgraded() {
-		record.Digest = digestOf(&record.Record)
+		record.Digest = DigestOf(&record.Record)
 	}
 	preparation := r.beginPreparation(ctx)
 	record.Prepared, err = preparation.Prepare(&record.Record)

@@ -190,8 +190,8 @@ type Scan struct {
 	// Visit gets a record that is valid during the call. It is nil if the view filtered it out, or failed as the refusal
 	// says. If Visit returns false, the scan ends before that record.
 	Visit func(offset int64, r *record.Record, failure *Refusal) bool
-	// Identify, if set, precedes each Visit. It gets the stored record or, behind a view, only its timestamp: the view's
-	// output can change, and anything derived from the stored content would let a receiver guess masked values.
+	// Identify, if set, precedes each Visit. It gets the stored record or, behind a view, a stand-in that reveals only
+	// its timestamp.
 	Identify func(stored *record.Record)
 }
 

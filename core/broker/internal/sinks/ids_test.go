@@ -1,6 +1,7 @@
 package sinks_test
 
 import (
+	"encoding/json"
 	"errors"
 	"net/http"
 	"os"
@@ -42,12 +43,12 @@ func (w *world) idOf(value string) (id string) {
 }
 
 func TestAnUnrecognizedSnapshotReusesNoID(t *testing.T) {
-	t.Run("topic", func(t *testing.T) { checkSnapshotIDs(t, "in", 0) })
-	t.Run("view", func(t *testing.T) { checkSnapshotIDs(t, "seen", 1) })
+	t.Run("topic", func(t *testing.T) { checkSnapshotIDs(t, "in") })
+	t.Run("view", func(t *testing.T) { checkSnapshotIDs(t, "seen") })
 }
 
-// checkSnapshotIDs gives one offset to two records, whose timestamps differ by laterMS.
-func checkSnapshotIDs(t *testing.T, source string, laterMS int64) {
+// checkSnapshotIDs gives one offset to two records with the same timestamp.
+func checkSnapshotIDs(t *testing.T, source string) {
 	w, snapshot := start(t), t.TempDir()
 	w.view("seen", "in", 1)
 	spec := w.spec()
@@ -61,21 +62,40 @@ func checkSnapshotIDs(t *testing.T, source string, laterMS int64) {
 		return errors.Join(os.CopyFS(snapshot, os.DirFS(dir)),
 			os.Remove(filepath.Join(snapshot, anchor)), os.Link(filepath.Join(dir, anchor), filepath.Join(snapshot, anchor)))
 	})
-	deliver := func(value string, delay int64) string {
+	deliver := func(value string) string {
 		w.respond(http.StatusOK)
 		records := inputs(value)
-		records[0].Timestamp = w.records("in")[0].Timestamp + delay
+		records[0].Timestamp = w.records("in")[0].Timestamp
 		w.write("in", records)
 		w.awaitCounts(api.SinkCounts{Delivered: 2})
 		return w.idOf(value)
 	}
-	lost := deliver("k lost", 0)
+	lost := deliver("k lost")
 	w.options.DataDir = snapshot
 	w.whileStopped(func(string) error { return nil })
-	if id := deliver("k new", laterMS); id == lost {
+	if id := deliver("k new"); id == lost {
 		t.Errorf("two records have the id %s, so a receiver discards the second", id)
 	}
 	w.idOf("k pending")
+}
+
+// If two sinks had the same digest, a receiver could compute it too, and so test guesses of what the view hides.
+func TestTheDigestBehindAViewHasASecret(t *testing.T) {
+	w := start(t)
+	w.view("seen", "in", 1)
+	spec := w.spec()
+	spec.Topic = "seen"
+	w.put(spec)
+	_, _, err := w.connectors().Put(w.admin, api.KindSink, "other", must(json.Marshal(spec))(t), broker.PutOptions{})
+	w.check(err)
+	w.produce("in", "k same")
+	await(t, func() string {
+		digests := map[string]bool{}
+		for _, r := range w.requests() {
+			digests[r.id()[strings.LastIndexByte(r.id(), '_'):]] = true
+		}
+		return differ("the number of digests", len(digests), 2)
+	})
 }
 
 func TestAPendingRecordKeepsItsIDWhenItsViewChanges(t *testing.T) {

@@ -2,7 +2,11 @@ package sinks
 
 import (
 	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
+	"hash"
 	"sync"
 	"time"
 
@@ -41,7 +45,9 @@ type scanner struct {
 	partition *openPartition
 	unpack    *record.Budget
 	started   time.Time
-	next      int64 // every wanted record before it has been visited
+	next      int64     // every wanted record before it has been visited
+	mac       hash.Hash // see identityOf
+	identity  record.Record
 }
 
 func (p *openPartition) Scan(ctx context.Context, scan sink.Scan) (next int64, _ error) {
@@ -131,6 +137,24 @@ func (s *scanner) visit(offset int64, identity, r *record.Record, failure *sink.
 	return true
 }
 
+// identityOf returns what Identify gets of a record behind a view. The view's output can change, and a plain hash of the
+// stored content would let a receiver guess masked values, so the hash has a key that no receiver knows.
+func (s *scanner) identityOf(stored *record.Record) *record.Record {
+	s.identity.Timestamp = stored.Timestamp
+	key := s.partition.source.setup.DigestKey
+	if s.Identify == nil || key == "" {
+		return &s.identity
+	}
+	if s.mac == nil {
+		s.mac = hmac.New(sha256.New, []byte(key))
+	}
+	s.mac.Reset()
+	content := binary.BigEndian.AppendUint64(s.identity.Value[:0], sink.DigestOf(stored))
+	_, _ = s.mac.Write(content) // it never fails
+	s.identity.Value = s.mac.Sum(content[:0])
+	return &s.identity
+}
+
 // runView visits the view's output. It passes on no message of a module, which could quote the unmasked record.
 func (s *scanner) runView(ctx context.Context, base int64, in []record.Record) (more bool, _ error) {
 	p := s.partition
@@ -143,7 +167,6 @@ func (s *scanner) runView(ctx context.Context, base int64, in []record.Record) (
 	if err != nil {
 		return false, fmt.Errorf("view %q cannot run: %s", p.source.name, errcode.From(err).Code)
 	}
-	var identity record.Record
 	for i, verdict := range s.result.Verdicts {
 		var failure *sink.Refusal
 		if out[i] == nil && (verdict.Discarded || verdict.Kind != pipeline.Dropped) {
@@ -152,8 +175,7 @@ func (s *scanner) runView(ctx context.Context, base int64, in []record.Record) (
 		if out[i] == nil && (failure == nil || verdict.Discarded) && in[i].Key != nil && p.view.Meta.HiddenRows == metadata.HiddenRowsTombstone {
 			out[i], failure = transform.HiddenRow(&in[i]), nil
 		}
-		identity.Timestamp = in[i].Timestamp
-		if !s.visit(base+int64(in[i].OffsetDelta), &identity, out[i], failure) {
+		if !s.visit(base+int64(in[i].OffsetDelta), s.identityOf(&in[i]), out[i], failure) {
 			return false, nil
 		}
 	}

@@ -2,6 +2,7 @@ package sinks
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -29,6 +30,8 @@ type setup struct {
 	sink.TopicDefaults
 	// ChecksSchemas is described at sink.Env.
 	ChecksSchemas bool `json:"checks_schemas,omitempty"`
+	// DigestKey is the secret of scanner.identityOf. A sink from before format version 21 has none.
+	DigestKey string `json:"digest_key,omitempty"`
 }
 
 func setupOf(c *metadata.Connector) (s setup, _ error) {
@@ -57,6 +60,9 @@ func (s *Service) Setup(ctx context.Context, in *connectors.Instance, spec api.S
 	result := setup{Topic: topic.ID, Offsets: make([]int64, len(topic.Places)), ChecksSchemas: true}
 	if d, _ := driverOf(spec); d.writesTable() {
 		result.TopicDefaults = s.defaultsOf(topic)
+	}
+	if s.Image().Upgraded() {
+		result.DigestKey = rand.Text()
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(16)
