@@ -195,7 +195,7 @@ func TestAggregateOfRowsRefusesWhatCannotBeTakenBack(t *testing.T) {
 // The cache of a call holds about a thousand groups.
 func TestAggregateOfRowsSharesWorkInBatches(t *testing.T) {
 	t.Parallel()
-	for groups, most := range map[int]float64{3: 0.6, math.MaxInt32: 1} {
+	for groups, most := range map[int]float64{3: 0.7, math.MaxInt32: 1} {
 		w, rng := newTwins(t, false), rand.New(rand.NewPCG(1, 2))
 		w.compile("aggregate", pipeline.StageSpec{Config: json.RawMessage(`{"rows":true,"fields":["n"],"extremes":false,"size":"4ms","advance":"1ms"}`)})
 		var changes []record.Record

@@ -20,7 +20,7 @@ func TestAggregateExamples(t *testing.T) {
 	for _, block := range strings.Split(string(page), "\n```json\n")[1:] {
 		config, rest, _ := strings.Cut(block, "\n```\n\n| Time | Key | Value | Results |\n|---|---|---|---|\n")
 		table, _, _ := strings.Cut(rest, "\n\n")
-		steps := []string{config}
+		steps := []string{inZone(config)}
 		for row := range strings.SplitSeq(table, "\n") {
 			cells := strings.Split(strings.ReplaceAll(strings.Trim(row, "| "), "`", ""), " | ")
 			results := strings.ReplaceAll(strings.Join(cells[2:], " > "), "<br>", " > ")

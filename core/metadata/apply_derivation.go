@@ -50,7 +50,7 @@ const FormerIdleTimeoutMS = 30_000
 
 const maxIdleTimeoutMS = 365 * 24 * 60 * 60 * 1000
 
-// hasTimeDefaults reports whether the command sets IdleTimeoutAuto or a Stage.DefaultGrace.
+// hasTimeDefaults reports whether the command sets IdleTimeoutAuto or a Stage.DefaultGrace, which every DefaultKeep comes with.
 func (c PutDerivation) hasTimeDefaults() bool {
 	return c.IdleTimeoutMS == IdleTimeoutAuto || c.DefaultIdleTimeoutMS == IdleTimeoutAuto ||
 		slices.ContainsFunc(c.Stages, func(s Stage) bool { return s.DefaultGrace != "" })

@@ -126,6 +126,8 @@ type Stage struct {
 	// GetsRows means that this stage and the later ones get the running totals of a derivation on events as rows. It needs
 	// DefaultsVersion.
 	GetsRows bool `json:"gets_rows,omitempty"`
+	// DefaultKeep is the "keep" of an aggregate whose Config has none. It overrides DefaultGrace, and needs DefaultsVersion.
+	DefaultKeep string `json:"default_keep,omitempty"`
 	// ID identifies a stage across the versions of a derivation. PutDerivation assigns one to each stateful stage.
 	ID string `json:"id,omitempty"`
 	// StateName is the name under which a stateful stage stores its state. PutDerivation assigns it and never reuses it

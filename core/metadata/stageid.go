@@ -203,6 +203,8 @@ func (m *stageMatch) hand(from, to *Stage) {
 	}
 	if slices.Contains(m.restart, from.StateName) {
 		m.restarted = append(m.restarted, to)
+	} else if to.DefaultKeep != "" { // a stage that continues must not change the keys of its results
+		to.DefaultKeep = from.DefaultKeep
 	}
 	m.current = slices.DeleteFunc(m.current, func(s *Stage) bool { return s == from })
 	m.proposed = slices.DeleteFunc(m.proposed, func(s *Stage) bool { return s == to })

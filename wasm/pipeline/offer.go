@@ -174,7 +174,7 @@ func (o *offerer) call(records []record.Record) (n int) {
 	}
 	s := o.stage
 	in := &s.call
-	in.Records, in.Times, in.BaseTimestamp = records, o.times[:len(records)], records[0].Timestamp
+	in.Records, in.Times, in.BaseTimestamp = records, o.times[:len(records)], s.baseTimestamp(records[0].Timestamp)
 	s.st.Begin(math.MinInt64)
 	answer := engine.BulkAnswer{Actions: s.out.offered[:0], Accept: func(actions []abi.Action) bool {
 		n = o.acceptable(len(records), actions)

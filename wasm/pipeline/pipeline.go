@@ -78,6 +78,8 @@ type StageSpec struct {
 	// ClosesWindows means that the outputs of the module's timers are the only trace of many records. A failure of a timer pauses a
 	// derivation. So does a failure on an output, in this stage or a later one, if that stage has on_error=drop.
 	ClosesWindows bool
+	// UsesArrival gives a stateful module state.Table.Present as the base timestamp of its calls.
+	UsesArrival bool
 
 	// MayRoute reports whether the module may write to another topic. nil allows all.
 	MayRoute func(topic string) bool
@@ -210,6 +212,7 @@ type stage struct {
 	pauseCode    uint16
 
 	closesWindows bool
+	usesArrival   bool
 	leaders       []string // see Pipeline.findLeaders
 
 	exhausted atomic.Int64 // records in a row that the module did not come to an end on
@@ -309,7 +312,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 		takesBulk:     stateful && plan == nil && m.Info().ABI == abi.Name && slices.Contains(m.Info().Exports, abi.ExportBulk),
 		dependsOnCall: abi.DependsOnCall(m.Info().Imports),
 		decodedKeys:   slices.Contains(m.Info().Exports, abi.ExportDecodedKeys),
-		inSourceTime:  s.InSourceTime, timing: s.Timing, closesWindows: s.ClosesWindows,
+		inSourceTime:  s.InSourceTime, timing: s.Timing, closesWindows: s.ClosesWindows, usesArrival: s.UsesArrival,
 		plainKeys: s.PlainKeys, counters: s.Counters, pauseCode: s.PauseCode, timerBytes: cmp.Or(s.TimerBytes, maxTimerBytes),
 	}, nil
 }

@@ -278,6 +278,17 @@ func (r *run) advancesTo(timestamp int64, timer bool) int64 {
 	return timestamp
 }
 
+// baseTimestamp returns that of a stateful call whose first record has a timestamp. The records of a trial arrive after all of theirs.
+func (r *run) baseTimestamp(first int64) int64 {
+	switch {
+	case !r.current.usesArrival:
+		return first
+	case r.in.Trial != nil:
+		return math.MaxInt64
+	}
+	return r.state.Table.Present
+}
+
 // beginCall starts the call for the only record of r.from.
 func (r *run) beginCall(st *state.Stage) {
 	at := r.from.records[0].Timestamp
@@ -285,7 +296,7 @@ func (r *run) beginCall(st *state.Stage) {
 	if shifted && r.current.stateName == r.pipeline.stateNames[0] {
 		r.state.Retimed = true
 	}
-	if r.call.BaseTimestamp = at; r.current.leaders == nil && r.state.Held && !r.call.Timer {
+	if r.call.BaseTimestamp = r.baseTimestamp(at); r.current.leaders == nil && r.state.Held && !r.call.Timer {
 		st.BeginHeld(at, shifted && !r.current.inSourceTime)
 	} else {
 		st.Begin(r.advancesTo(at, r.call.Timer))

@@ -43,7 +43,7 @@ const (
 // Table is the state of all stages of a pipeline in one source partition. Not safe for concurrent use. It shares no
 // values with its buffer, which saves cache misses at the cost of memory.
 type Table struct {
-	// Present is the time after which a timestamp is in the future. Only Stage.Reached depends on it.
+	// Present is the time after which a timestamp is in the future, as of the arrival of the current records.
 	Present int64
 
 	base    Base // nil: empty

@@ -1,8 +1,11 @@
 package builtin
 
 import (
+	"fmt"
+	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/wasmill/wasmill/core/schema"
 )
@@ -14,14 +17,25 @@ const aggregatePauses = 5
 func aggregate(t *Traits, s settings) {
 	t.Role, t.RanksGroups = Aggregates|MayRoute, s["top_groups"] != nil
 	rows := s["rows"] == true // a window of rows never closes
-	t.Windows = !rows && (s["size"] != nil || s["gap"] != nil || s["sliding"] != nil)
-	t.FinalResults = t.Windows && s["emit"] != "updates"
+	isFixed := s["size"] != nil || s["calendar"] != nil
+	t.Windows = !rows && (isFixed || s["gap"] != nil || s["sliding"] != nil)
+	t.KeepsWindows, t.TimeZone = t.Windows && s.has("keep"), s.text("time_zone")
+	t.UsesArrival = t.KeepsWindows && s["keep_from"] == "arrival"
+	t.MayKeep = t.Windows && isFixed && !slices.ContainsFunc([]string{"keep", "emit", "grace", "late", "top_groups"}, s.has)
+	t.FinalResults = t.Windows && !t.KeepsWindows && s["emit"] != "updates"
+	if s.has("keep") { // its length alters no result
+		s["keep"] = true
+		delete(s, "keep_from")
+	}
 	t.Sequential, t.SetsRows = s["gap"] != nil || s["sliding"] != nil || s["emit"] == "final" || s["threshold"] != nil, s.has("rows")
 	t.emitsState(s)
 	if !s.byKey() {
 		t.GroupBy = s.text("by") // empty for a reference to a secret
 	}
-	plain := []string{"by", "fields", "extremes", "size", "advance", "grace", "emit", "late", "late_topic", "on_invalid"}
+	plain := []string{
+		"by", "fields", "extremes", "size", "advance", "grace", "emit", "late", "late_topic", "on_invalid",
+		"calendar", "time_zone", "keep",
+	}
 	if t.SmallResults = s.hasOnly(plain...); !t.SmallResults { // an update can be refused because of the other records in it
 		t.PauseCode = aggregatePauses
 	}
@@ -34,6 +48,18 @@ func aggregate(t *Traits, s settings) {
 		moves = append(moves, schema.Move{To: []string{member}, Replaces: true})
 	}
 	t.Output = func(in, _ *schema.FieldTree) *schema.FieldTree { return in.Moved(schema.Mapping{Moves: moves}) }
+}
+
+// KeepFor returns the setting "keep" that covers a retention period. A negative one has no end.
+func KeepFor(retention time.Duration) string {
+	const day, longest = 24 * time.Hour, math.MaxUint32 * time.Second
+	switch {
+	case retention < 0 || retention > longest:
+		return "forever"
+	case retention%day == 0:
+		return fmt.Sprintf("%dd", retention/day)
+	}
+	return fmt.Sprintf("%ds", (retention+time.Second-1)/time.Second)
 }
 
 // aggregateFields notes what the results have of the records. A sum or an extreme counts as a copy; a count or a rank does not.

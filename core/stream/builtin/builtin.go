@@ -24,22 +24,24 @@ type build struct {
 	confined bool
 	// keyValues says that the module compares keys by value. Builds up to release 0.5.0 compare their spellings.
 	keyValues bool
+	keeps     bool // an aggregate has the setting "keep"
 	current   bool // this program carries the module
 }
 
 // builds has the modules of this and earlier releases by their hashes.
 var builds = sync.OnceValue(func() map[string]build {
-	byHash, confined, keyValues := map[string]build{}, false, false
+	byHash, confined, keyValues, keeps := map[string]build{}, false, false, false
 	for line := range strings.Lines(released) {
 		confined = confined || strings.HasPrefix(line, "# Shared parsing")
 		keyValues = keyValues || strings.HasPrefix(line, "# Keys match by value")
+		keeps = keeps || strings.HasPrefix(line, "# Windows can be kept")
 		if fields := strings.Fields(line); len(fields) == 2 {
-			byHash[fields[0]] = build{fields[1], confined, keyValues, false}
+			byHash[fields[0]] = build{fields[1], confined, keyValues, keeps, false}
 		}
 	}
 	for _, name := range plugins.Names() {
 		if module, err := plugins.Module(name); err == nil {
-			byHash[fmt.Sprintf("%x", sha256.Sum256(module))] = build{name, true, true, true}
+			byHash[fmt.Sprintf("%x", sha256.Sum256(module))] = build{name, true, true, true, true}
 		}
 	}
 	return byHash
@@ -58,6 +60,9 @@ func Outdated(name string, versions []string) bool {
 
 // ComparesKeyValues reports whether the module with a SHA-256 is a build that takes keys by their values; see package keyvalue.
 func ComparesKeyValues(hash string) bool { return builds()[hash].keyValues }
+
+// KnowsKeep reports whether the module with a SHA-256 is a build in which Traits.MayKeep applies.
+func KnowsKeep(hash string) bool { return builds()[hash].keeps }
 
 // With a larger configuration, a record could approach a default limit, and the result would depend on how much of the record the
 // module gets.

@@ -180,7 +180,7 @@ const defaultGrace = "10s"
 
 // emitsState notes what the plugins with a role in EmitsState have in common. It follows the assignment of Role and Windows.
 func (t *Traits) emitsState(s settings) {
-	t.ChangesKeys, t.Tombstones, t.Grace, t.LateUnset = true, TombstonesDrop, s.text("grace"), t.Waits() && !s.has("late")
+	t.ChangesKeys, t.Tombstones, t.Grace, t.LateUnset = true, TombstonesDrop, s.text("grace"), (t.Waits() || t.KeepsWindows) && !s.has("late")
 	t.StateConfig = s.without("grace", "max_lag", "max_ahead", "max_matches", "late", "late_topic", "on_invalid", "on_missing")
 	t.routesTo(s, "late_topic")
 	if lag := s.text("max_lag"); t.Waits() && !s.has("grace") {

@@ -91,6 +91,10 @@ type Traits struct {
 	GroupBy        string // "key", "value" or a field; empty if the state needs all records in one partition
 	RanksGroups    bool   // it compares its groups, which must then share a partition
 	Windows        bool   // its totals end
+	KeepsWindows   bool   // it emits each window as a row, and corrects that for late records
+	MayKeep        bool   // the configuration leaves that open
+	UsesArrival    bool   // see pipeline.StageSpec
+	TimeZone       string // the zone whose rules it needs
 	FinalResults   bool   // it emits nothing before a window closes
 	Sequential     bool   // its results depend on neighboring records or on the end of a window, so it cannot read rows
 	SetsRows       bool   // its configuration has the setting by which the broker says that it gets rows
@@ -130,7 +134,7 @@ type Mask struct {
 }
 
 // Waits reports whether records wait in the stage until stream time has passed them.
-func (t *Traits) Waits() bool { return t.Windows || t.Is(Joins) }
+func (t *Traits) Waits() bool { return t.Windows && !t.KeepsWindows || t.Is(Joins) }
 
 // within reports whether two stages differ only in that other lists further fields.
 func (t *Traits) within(other *Traits) bool {

@@ -92,6 +92,8 @@ type Traits struct {
 	Joins bool
 	// Forwards means that no output is older than its source record or its timer, so the watermark of the source holds for it.
 	Forwards bool
+	// UsesArrival means that a stage needs to know when each batch was appended.
+	UsesArrival bool
 }
 
 // Times describes the timestamps of some records and their outputs.

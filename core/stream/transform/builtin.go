@@ -24,5 +24,5 @@ func (l *Loader) Describe(ctx context.Context, image *metadata.Image, s metadata
 	if m := image.Module(s.Module, s.Version); m != nil {
 		plugin, err = l.Builtin(ctx, m.SHA256)
 	}
-	return builtin.Describe(plugin, s.Config), err
+	return builtin.Describe(plugin, withDefaultKeep(&s, s.Config)), err
 }

@@ -22,6 +22,7 @@ type step struct {
 	sha256         string          // of the module
 	since          int64           // see schema.Path.Since
 
+	knowsKeep  bool // see builtin.KnowsKeep
 	earlyRekey bool // see builtin.KeepsTombstones
 	joinsKeys  bool // see serde.Stage.ComparesKeys
 	keyValues  bool // see builtin.ComparesKeyValues
@@ -49,7 +50,8 @@ func (l *Loader) describeAll(ctx context.Context, image *metadata.Image, stages 
 			config = s.Config
 		}
 		name := builtin.Name(hash)
-		all[i] = step{Stage: s, Traits: *builtin.Describe(name, config), stored: builtin.Describe(name, s.Config), sha256: m.SHA256}
+		traits := builtin.Describe(name, withDefaultKeep(s, config))
+		all[i] = step{Stage: s, Traits: *traits, stored: builtin.Describe(name, s.Config), sha256: m.SHA256, knowsKeep: builtin.KnowsKeep(hash)}
 		all[i].earlyRekey, all[i].keyValues = builtin.KeepsTombstones(hash), builtin.ComparesKeyValues(hash)
 		if all[i].needsSecret = builtin.NeedsSecret(hash, s.Config); all[i].needsSecret {
 			all[i].Traits, all[i].stored = *all[i].WithSecret(), all[i].stored.WithSecret()

@@ -13,16 +13,21 @@ import (
 )
 
 // FillTimeDefaults completes the windows and joins among the stages of a derivation, in place. Those without a "grace" get a
-// metadata.Stage.DefaultGrace. Those that do not say what becomes of a late record get the dead-letter topic own.
-func (l *Loader) FillTimeDefaults(ctx context.Context, source string, stages []metadata.Stage, own string) error {
+// metadata.Stage.DefaultGrace. Those that do not say what becomes of a late record get the dead-letter topic own. If
+// output is a table, fixed windows get a DefaultKeep. It may be empty.
+func (l *Loader) FillTimeDefaults(ctx context.Context, source, output string, stages []metadata.Stage, own string) error {
 	image := l.Image()
 	resolved, err := image.ResolveStages(abi.PlaceDerivation, source, stages)
 	if err != nil {
 		return err
 	}
 	all, err := l.describeAll(ctx, image, resolved)
+	keep := keepFor(image.Topic(source), image.Topic(output))
 	for i := range all {
 		all[i].fillTimeDefaults(&stages[i], own)
+		if keep != "" && all.mayKeep(i) {
+			stages[i].DefaultKeep = keep
+		}
 	}
 	return err
 }
@@ -39,11 +44,16 @@ func (s step) fillTimeDefaults(stage *metadata.Stage, own string) {
 }
 
 // grace returns the grace period of a window or join in ms.
-func (s step) grace() int64 { return builtin.Milliseconds(cmp.Or(s.Grace, s.DefaultGrace)) }
+func (s step) grace() int64 {
+	if s.KeepsWindows {
+		return 0
+	}
+	return builtin.Milliseconds(cmp.Or(s.Grace, s.DefaultGrace))
+}
 
 // withDefaultGrace returns the configuration that the module of a stage gets.
 func (s step) withDefaultGrace(config json.RawMessage) json.RawMessage {
-	if s.DefaultGrace == "" {
+	if s.DefaultGrace == "" || s.KeepsWindows {
 		return config
 	}
 	return withSetting(config, "grace", s.DefaultGrace)

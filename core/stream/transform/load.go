@@ -124,7 +124,7 @@ func (l *Loader) Try(ctx context.Context, spec Spec) (*Pipeline, error) {
 		return nil, err
 	}
 	if spec.Place == abi.PlaceDerivation { // a dry run must find the same records late
-		if err := l.FillTimeDefaults(ctx, spec.Topic, spec.Stages, ""); err != nil {
+		if err := l.FillTimeDefaults(ctx, spec.Topic, "", spec.Stages, ""); err != nil {
 			return nil, err
 		}
 	}
@@ -315,6 +315,7 @@ func (l *Loader) configureStages(ctx context.Context, spec Spec, all steps, stag
 	for i := range stages {
 		stages[i].Config, stages[i].PauseCode = all[i].withDefaultGrace(stages[i].Config), all[i].PauseCode
 		configureSecret(spec, all[i], &stages[i])
+		stages[i].Config = all[i].withZoneRules(stages[i].Config)
 		switch {
 		case all[i].Is(builtin.Joins):
 			if err := configureJoin(spec, all[i], &stages[i]); err != nil {

@@ -14,6 +14,7 @@ func (all steps) timeTraits(spec Spec) streamtime.Traits {
 	from, to := spec.part()
 	return streamtime.Traits{
 		SetsTimestamps: slices.ContainsFunc(all[from:to], func(s step) bool { return s.SetsTimestamps }),
+		UsesArrival:    slices.ContainsFunc(all[from:to], func(s step) bool { return s.UsesArrival }),
 		Joins:          all.has(builtin.Joins), Forwards: spec.Tail && all.keepJoinTimes(spec),
 	}
 }

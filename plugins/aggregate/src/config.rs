@@ -1,33 +1,21 @@
 //! Reads the settings, and refuses combinations that have no exact result.
 
+use crate::calendar::Calendar;
+use crate::grid::{Grid, Hops};
+use crate::kept::Kept;
 use crate::late::Late;
 use crate::layout::Layout;
 use json::{Identity, OnInvalid, Settings};
+use std::rc::Rc;
 
 /// Windows that one record can be in.
 const MAX_OVERLAP: i64 = 1000;
 const DEFAULT_MAX_LENGTH: i64 = 86_400_000;
+const ONLY_ONE: &str = r#"give only one of "size", "calendar", "gap" and "sliding""#;
 
-/// Tumbling or hopping windows.
-#[derive(Clone, Copy)]
-pub struct Hops {
-    pub size: i64,
-    pub advance: i64,
-}
-
-impl Hops {
-    /// The windows that contain a timestamp.
-    pub fn around(self, at: i64) -> impl Iterator<Item = (i64, i64)> {
-        let starts =
-            std::iter::successors(Some(at - at.rem_euclid(self.advance)), move |start| Some(start - self.advance));
-        starts.map(move |start| (start, start + self.size)).take_while(move |&(_, end)| end > at)
-    }
-}
-
-#[derive(Clone, Copy)]
 pub enum Windows {
     Endless,
-    Fixed(Hops),
+    Fixed(Grid),
     Sessions { gap: i64, max_length: i64 },
     Sliding(i64),
 }
@@ -39,6 +27,7 @@ pub struct Config {
     /// Records can be taken back. Only the broker sets this.
     pub rows: bool,
     pub grace: i64,
+    pub kept: Option<Kept>,
     pub updates: bool,
     pub late: Late,
     pub on_invalid: OnInvalid,
@@ -50,10 +39,15 @@ impl Config {
         let (identity, layout) = (Identity::new(&mut s)?, Layout::new(&mut s, config)?);
         let grace = s.duration("grace")?;
         let windows = windows(&mut s, grace.is_some())?;
-        let rows = s.bool("rows")? == Some(true);
-        if rows { check_rows(&mut s, &layout, windows) } else { check(&layout, windows).map_err(String::from) }?;
+        let (rows, kept) = (s.bool("rows")? == Some(true), Kept::new(&mut s)?);
+        if rows {
+            check_rows(&mut s, &layout, &windows)?;
+        } else {
+            check(&layout, &windows)?;
+            kept.map_or(Ok(()), |_| check_kept(&layout, &windows, grace.is_some()))?;
+        }
         let emit: &[_] = match windows {
-            _ if rows => &[("updates", true)],
+            _ if rows || kept.is_some() => &[("updates", true)],
             Windows::Endless => &[("updates", true)],
             Windows::Fixed(_) if layout.top_groups.is_none() => &[("final", false), ("updates", true)],
             _ => &[("final", false)],
@@ -61,26 +55,30 @@ impl Config {
         let (updates, late) = (s.choice("emit", emit)?, Late::new(&mut s)?);
         let on_invalid = s.choice("on_invalid", &[("reject", OnInvalid::Reject), ("drop", OnInvalid::Drop)])?;
         s.finish()?;
-        Ok(Config { identity, layout, windows, rows, grace: grace.unwrap_or(0), updates, late, on_invalid })
+        Ok(Config { identity, layout, windows, rows, grace: grace.unwrap_or(0), kept, updates, late, on_invalid })
     }
 }
 
 fn windows(s: &mut Settings, has_grace: bool) -> Result<Windows, String> {
     let (size, advance) = (s.duration("size")?, s.duration("advance")?);
     let (gap, max_length, sliding) = (s.duration("gap")?, s.duration("max_length")?, s.duration("sliding")?);
-    if size.is_none() && (advance.is_some() || has_grace && gap.or(sliding).is_none()) {
-        return Err(r#""advance" and "grace" need "size"; "grace" also works with "gap" or "sliding""#.into());
+    let calendar = Calendar::new(s)?;
+    if size.is_none() && (advance.is_some() || has_grace && gap.or(sliding).is_none() && calendar.is_none()) {
+        return Err(
+            r#""advance" and "grace" need "size"; "grace" also works with "calendar", "gap" or "sliding""#.into()
+        );
     }
     if max_length.is_some() && gap.is_none() {
         return Err(r#""max_length" needs "gap""#.into());
     }
     match (size, gap, sliding) {
-        (None, None, None) => Ok(Windows::Endless),
+        (None, None, None) => Ok(calendar.map_or(Windows::Endless, |it| Windows::Fixed(Grid::Calendar(Rc::new(it))))),
+        _ if calendar.is_some() => Err(ONLY_ONE.into()),
         (Some(size), None, None) => match advance.unwrap_or(size) {
             advance if advance == 0 || advance > size || size / advance > MAX_OVERLAP => {
                 Err(format!(r#""size" must be above zero, and 1 to {MAX_OVERLAP} times "advance""#))
             }
-            advance => Ok(Windows::Fixed(Hops { size, advance })),
+            advance => Ok(Windows::Fixed(Grid::Hops(Hops { size, advance }))),
         },
         (None, Some(gap), None) => match max_length.unwrap_or(DEFAULT_MAX_LENGTH) {
             max_length if gap == 0 || gap > max_length => {
@@ -90,11 +88,11 @@ fn windows(s: &mut Settings, has_grace: bool) -> Result<Windows, String> {
         },
         (None, None, Some(0)) => Err(r#""sliding" must be above zero"#.into()),
         (None, None, Some(size)) => Ok(Windows::Sliding(size)),
-        _ => Err(r#"give only one of "size", "gap" and "sliding""#.into()),
+        _ => Err(ONLY_ONE.into()),
     }
 }
 
-fn check_rows(s: &mut Settings, layout: &Layout, windows: Windows) -> Result<(), String> {
+fn check_rows(s: &mut Settings, layout: &Layout, windows: &Windows) -> Result<(), String> {
     let setting = match windows {
         _ if layout.threshold.is_some() => r#""threshold""#,
         Windows::Sessions { .. } => r#""gap""#,
@@ -105,7 +103,18 @@ fn check_rows(s: &mut Settings, layout: &Layout, windows: Windows) -> Result<(),
     Err(format!("{setting} does not work on rows, which can change; remove it, or give the derivation `reads: events`"))
 }
 
-fn check(layout: &Layout, windows: Windows) -> Result<(), &'static str> {
+fn check_kept(layout: &Layout, windows: &Windows, has_grace: bool) -> Result<(), &'static str> {
+    match windows {
+        _ if has_grace => Err(r#"give only one of "keep" and "grace""#),
+        _ if layout.top_groups.is_some() => {
+            Err(r#""keep" does not work with "top_groups"; rank the rows of its output in a second derivation"#)
+        }
+        Windows::Fixed(_) => Ok(()),
+        _ => Err(r#""keep" needs "size" or "calendar""#),
+    }
+}
+
+fn check(layout: &Layout, windows: &Windows) -> Result<(), &'static str> {
     if layout.threshold.is_some() && !matches!(windows, Windows::Sliding(_)) {
         return Err(r#""threshold" needs "sliding"; for other windows, filter the results"#);
     }
@@ -116,13 +125,13 @@ fn check(layout: &Layout, windows: Windows) -> Result<(), &'static str> {
     }
     match windows {
         _ if layout.top_groups.is_none() => Ok(()),
-        Windows::Fixed(hops) if hops.size % hops.advance != 0 => {
+        Windows::Fixed(Grid::Hops(hops)) if hops.size % hops.advance != 0 => {
             Err(r#"with "top_groups", "size" must be a multiple of "advance""#)
         }
-        Windows::Fixed(hops) if hops.size > hops.advance && layout.distinct.len() + layout.picks.len() > 0 => {
+        Windows::Fixed(grid) if grid.overlaps() && layout.distinct.len() + layout.picks.len() > 0 => {
             Err(r#"hopping "top_groups" cannot have "distinct", "first" or "last"; rank in a second derivation"#)
         }
         Windows::Fixed(_) => Ok(()),
-        _ => Err(r#""top_groups" needs "size""#),
+        _ => Err(r#""top_groups" needs "size" or "calendar""#),
     }
 }

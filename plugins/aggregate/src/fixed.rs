@@ -1,10 +1,11 @@
-//! Tumbling and hopping windows, and totals that never end.
+//! Tumbling, hopping and calendar windows, and totals that never end.
 //!
 //! The key of the totals and of their timer is `GROUP@START/END`, or only the group. Plain totals are stored as their
 //! result, and others encoded. Both end with a `stamp`.
 
-use crate::config::Hops;
+use crate::grid::{Grid, Hops};
 use crate::input::Input;
+use crate::kept::{self, Kept};
 use crate::layout::Layout;
 use crate::open::Open;
 use crate::panes::Panes;
@@ -35,10 +36,20 @@ struct Window {
     scope: Vec<u8>,
 }
 
+/// When results are emitted, and with which key.
+#[derive(Clone, Copy)]
+pub enum Emits {
+    Final,
+    Updates,
+    /// Updates whose key includes the window.
+    Rows(Kept),
+}
+
 pub struct Fixed {
-    hops: Option<Hops>,
+    grid: Option<Grid>,
     grace: i64,
     updates: bool,
+    kept: Option<Kept>,
     /// No distinct value stays pending. In hopping windows, one record could otherwise store those of all its windows.
     counts_at_once: bool,
     stamp: Stamp,
@@ -57,15 +68,21 @@ pub struct Fixed {
 }
 
 impl Fixed {
-    pub fn new(by: &str, hops: Option<Hops>, grace: i64, updates: bool, layout: &Rc<Layout>) -> Self {
-        let only_counts = hops.is_none() && layout.fields.is_empty() && layout.is_plain();
-        let stamp = Stamp::new(by, hops.is_some() && updates, only_counts);
-        let overlaps = hops.map(|hops| hops.size > hops.advance);
+    pub fn new(by: &str, grid: Option<Grid>, grace: i64, emits: Emits, layout: &Rc<Layout>) -> Self {
+        let (updates, kept) = match emits {
+            Emits::Final => (false, None),
+            Emits::Updates => (true, None),
+            Emits::Rows(kept) => (true, Some(kept)),
+        };
+        let only_counts = grid.is_none() && layout.fields.is_empty() && layout.is_plain();
+        let stamp = Stamp::new(by, grid.is_some() && updates, only_counts);
+        let overlaps = grid.as_ref().map(Grid::overlaps);
         let counts_at_once = updates || overlaps != Some(false);
         Fixed {
-            hops,
-            grace,
+            grid,
+            grace: kept.map_or(grace, Kept::grace),
             updates,
+            kept,
             counts_at_once,
             stamp,
             open: Open::new(layout),
@@ -82,15 +99,26 @@ impl Fixed {
     /// The totals stay open until `finish`.
     #[inline(always)]
     pub fn add(&mut self, group: &[u8], spelling: Spelling, input: &Input, out: &mut Output) -> Outcome {
-        let Some(hops) = self.hops else { return self.update(group, spelling, None, input, out) };
-        let last = input.at - input.at.rem_euclid(hops.advance);
-        if hops.size > hops.advance {
-            return self.add_to_overlapping(group, spelling, (hops, last), input, out);
+        let (start, end) = match self.grid {
+            None => return self.update(group, spelling, None, input, out),
+            Some(Grid::Calendar(ref calendar)) => calendar.window(input.at),
+            Some(Grid::Hops(hops)) => {
+                let last = input.at - input.at.rem_euclid(hops.advance);
+                if hops.size > hops.advance {
+                    return self.add_to_overlapping(group, spelling, (hops, last), input, out);
+                }
+                (last, last + hops.size)
+            }
+        };
+        if end + self.grace <= input.now {
+            return Outcome::Late(end);
         }
-        if last + hops.size + self.grace <= input.now {
-            return Outcome::Late(last + hops.size);
-        }
-        self.update(group, spelling, Some((last, last + hops.size)), input, out)
+        self.update(group, spelling, Some((start, end)), input, out)
+    }
+
+    /// The setting that decides how long a window takes records.
+    pub fn lateness_setting(&self) -> &'static str {
+        if self.kept.is_some() { "keep" } else { "grace" }
     }
 
     /// The first record of a pane opens its windows, of which the latest starts at `last`. Further ones join the pane.
@@ -159,7 +187,7 @@ impl Fixed {
         };
         let index = match self.open.find(group, start_of(bounds)) {
             Ok(index) => index,
-            Err(missing) => match self.load(missing, group, spelling, bounds, input.now, out) {
+            Err(missing) => match self.load(missing, group, spelling, bounds, input, out) {
                 Ok(index) => index,
                 Err(outcome) => return outcome,
             },
@@ -183,7 +211,7 @@ impl Fixed {
             entry.changed = true;
             if self.updates {
                 entry.totals.render(bounds, &mut self.value);
-                emit(group, &self.value, None, out);
+                emit(if self.kept.is_some() { &entry.key } else { group }, &self.value, None, out);
             }
         } else {
             self.missed = true;
@@ -205,9 +233,10 @@ impl Fixed {
         group: &[u8],
         spelling: Spelling,
         bounds: Bounds,
-        now: i64,
+        input: &Input,
         out: &mut Output,
     ) -> Result<usize, Outcome> {
+        let now = input.now;
         self.set_key(group, bounds);
         let origin = state::get_into(&self.key, &mut self.value).then(|| self.stamp.remove(&mut self.value));
         match (origin, bounds) {
@@ -219,13 +248,21 @@ impl Fixed {
                     return Err(Outcome::Rejected(CODE_REGROUPED, REGROUPED));
                 }
                 self.conclude(scope_of(&self.key, &mut Vec::new()), bounds);
-                emit(group, &self.result, None, out);
+                emit(if self.kept.is_some() { &self.key } else { group }, &self.result, None, out);
             }
             // The window closed under a shorter grace period.
             (None, Some((_, end))) if end <= now && end <= self.closed_through(None, now) => {
                 return Err(Outcome::Late(end));
             }
-            (None, Some((_, end))) => state::set_timer(&self.key, end + self.grace),
+            (None, Some((_, end))) => match self.kept {
+                None => state::set_timer(&self.key, end + self.grace),
+                Some(kept) if kept.open(&self.key, end, input) => (),
+                Some(_) => return Err(Outcome::Late(end)),
+            },
+            // The window has no timer if it was opened with "keep".
+            (Some(origin), Some((_, end))) if origin.emitted && !self.updates => {
+                state::set_timer(&self.key, end + self.grace)
+            }
             _ => (),
         }
         let index = self.open.add(missing, group, start_of(bounds), &mut self.key);
@@ -294,13 +331,17 @@ impl Fixed {
     /// Handles a window's timer. The settings may have changed since it was set.
     pub fn close(&mut self, key: &[u8], at: i64, out: &mut Output) {
         let Some((group, start, end)) = closed::split_key(key) else { return };
-        if self.hops.is_some() && end + self.grace > state::time() {
+        if self.grid.is_some() && self.kept.is_none() && end + self.grace > state::time() {
             return state::set_timer(key, end + self.grace);
         }
         if state::get_into(key, &mut self.value) {
             let emitted = self.stamp.remove(&mut self.value).emitted && self.updates;
             let mut scope = std::mem::take(&mut self.key);
             self.conclude(scope_of(key, &mut scope), Some((start, end)));
+            if self.kept.is_some() {
+                emit(key, &self.result, Some(end), out);
+                return kept::adopt(key, end);
+            }
             if !emitted {
                 emit(group, &self.result, Some(end), out);
             }
@@ -309,6 +350,21 @@ impl Fixed {
         }
         state::delete(key);
         closed::advance(end, &mut self.value);
+    }
+
+    /// Deletes kept windows that have expired. Their results have been emitted.
+    pub fn sweep(&mut self, at: i64) {
+        let Some(kept) = self.kept else { return };
+        kept.sweep(at, |key| {
+            let is_encoded = state::get_into(key, &mut self.value) && !self.value.starts_with(b"{");
+            state::delete(key);
+            if is_encoded {
+                self.stamp.remove(&mut self.value);
+                self.concluded.read_with_layout(&self.value);
+                self.concluded.values.delete(scope_of(key, &mut self.key), at);
+            }
+            !is_encoded || self.concluded.values.is_unused()
+        });
     }
 }
 

@@ -46,6 +46,8 @@ pub struct Input<'a> {
     pub lane: u32,
     /// Stream time. Totals that never end do not use it.
     pub now: i64,
+    /// When the record was appended to the source. Only a stage with "keep_from":"arrival" gets this time.
+    pub arrived: i64,
     pub value: &'a [u8],
     pub parts: &'a Parts,
 }
@@ -64,12 +66,13 @@ pub struct Extractor {
     siblings: Option<Siblings>,
     selector: Option<Selector>,
     parses: bool,
-    windowed: bool,
+    /// The greatest magnitude of a timestamp.
+    max_time: u64,
     parts: Parts,
 }
 
 impl Extractor {
-    pub fn new(layout: &Rc<Layout>, by: &Identity, windowed: bool) -> Self {
+    pub fn new(layout: &Rc<Layout>, by: &Identity, max_time: u64) -> Self {
         let (mut paths, mut uses, mut whole) = (Vec::new(), Vec::new(), Vec::new());
         let mut add = |columns: &[Column], usage: fn(usize) -> Use| {
             for (i, column) in columns.iter().enumerate() {
@@ -92,7 +95,7 @@ impl Extractor {
         };
         let (fields, parses) = (Fields::new(&paths), !paths.is_empty() || !layout.is_plain());
         let (layout, parts, ends) = (layout.clone(), Parts::default(), vec![0; paths.len()]);
-        Extractor { layout, paths, uses, ends, read: 0, whole, fields, siblings, selector, parses, windowed, parts }
+        Extractor { layout, paths, uses, ends, read: 0, whole, fields, siblings, selector, parses, max_time, parts }
     }
 
     #[inline(always)]
@@ -101,10 +104,17 @@ impl Extractor {
         if self.parses {
             self.parse(value, at)?;
         }
-        if self.windowed && at.unsigned_abs() > 1 << 62 {
+        if at.unsigned_abs() > self.max_time {
             return Err((CODE_UNUSABLE, "the timestamp is out of range".into()));
         }
-        Ok(Input { at, lane: r.batch.partition() as u32, now, value, parts: &self.parts })
+        Ok(Input {
+            at,
+            lane: r.batch.partition() as u32,
+            now,
+            arrived: r.batch.base_timestamp(),
+            value,
+            parts: &self.parts,
+        })
     }
 
     #[inline(never)]

@@ -8,6 +8,7 @@
 //! | `a` | | Never stored; see `fixed::count_as_absorbed` |
 //! | `v` | The key of the totals, a `distinct::Member` | A distinct value of a fixed window that is in no page |
 //! | `p` | A scope without `PREFIX`, a number | A page of `sets` |
+//! | `k`, `K` | | `kept` |
 //! | `x` | A scope's length, a key in it | The timer that continues `distinct::sweep` |
 //! | A `Mode` | A kind, the `Series`, more | See the mode's module |
 

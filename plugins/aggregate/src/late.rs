@@ -20,14 +20,14 @@ impl Late {
         }
     }
 
+    /// `setting` is the one that decides how long a window takes records.
     #[inline(never)]
-    pub fn refuse(&self, end: i64, now: i64, out: &mut Output) {
+    pub fn refuse(&self, end: i64, now: i64, setting: &str, out: &mut Output) {
         wasmill::metric_add("late", 1);
         match self {
             Late::Reject => {
-                let remedy = r#"raise "grace" or set "late""#;
                 let why = format!("the record is late: its window ended at {end} and is closed at stream time {now}");
-                out.reject(CODE_LATE, &format!("{why}; {remedy}"));
+                out.reject(CODE_LATE, &format!(r#"{why}; raise "{setting}" or set "late""#));
             }
             Late::Drop => (),
             Late::Route(topic) => out.route(topic),

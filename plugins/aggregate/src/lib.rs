@@ -4,6 +4,7 @@
 //! `sessions`, `sliding` or `ranking`. Timers name their kind, so open windows still close after the settings change.
 //! Records that can be taken back go to `rows` instead.
 
+mod calendar;
 mod closed;
 mod config;
 mod counted;
@@ -14,10 +15,12 @@ mod entries;
 mod exact;
 mod extremes;
 mod fixed;
+mod grid;
 mod group;
 mod groups;
 mod horizon;
 mod input;
+mod kept;
 mod keys;
 mod late;
 mod layout;
@@ -43,7 +46,8 @@ mod totals;
 mod wire;
 
 use config::{Config, Windows};
-use fixed::Fixed;
+use fixed::{Emits, Fixed};
+use grid::Grid;
 use input::Extractor;
 use json::{Identity, OnInvalid, Spelling, digits};
 use keys::{Mode, Series};
@@ -105,16 +109,23 @@ struct Aggregate {
 
 impl Transform for Aggregate {
     fn new(config: &str) -> Result<Self, String> {
-        let Config { identity, layout, windows, rows, grace, updates, late, on_invalid } = Config::new(config)?;
+        let Config { identity, layout, windows, rows, grace, kept, updates, late, on_invalid } = Config::new(config)?;
         let (by, layout) = (identity.name(), Rc::new(layout));
-        let (active, series, hops) = match windows {
+        let max_time = match windows {
+            Windows::Endless => u64::MAX,
+            Windows::Fixed(Grid::Calendar(_)) => calendar::MAX_TIME,
+            _ => 1 << 62,
+        };
+        let uses_time = !rows && !matches!(windows, Windows::Endless);
+        let (active, series, grid) = match windows {
             Windows::Endless if rows => (Active::Rows(Box::new(Rows::new(&by, None, &layout))), None, None),
-            Windows::Fixed(hops) if rows => (Active::Rows(Box::new(Rows::new(&by, Some(hops), &layout))), None, None),
+            Windows::Fixed(grid) if rows => (Active::Rows(Box::new(Rows::new(&by, Some(grid), &layout))), None, None),
             Windows::Endless => (Active::Fixed, None, None),
-            Windows::Fixed(hops) if layout.top_groups.is_none() => (Active::Fixed, None, Some(hops)),
-            Windows::Fixed(hops) => {
-                let series = Series::new(Mode::Ranking, &by, hops.size, hops.advance);
-                (Active::Ranking(Ranking::new(series, grace, &layout)), Some(series), None)
+            Windows::Fixed(grid) if layout.top_groups.is_none() => (Active::Fixed, None, Some(grid)),
+            Windows::Fixed(grid) => {
+                let ranking = Ranking::new(&by, grid, grace, &layout);
+                let series = ranking.series;
+                (Active::Ranking(ranking), Some(series), None)
             }
             Windows::Sessions { gap, max_length } => {
                 let series = Series::new(Mode::Sessions, &by, gap, 0);
@@ -125,16 +136,16 @@ impl Transform for Aggregate {
                 (Active::Sliding(Box::new(Sliding::new(series, grace, &layout))), Some(series), None)
             }
         };
-        let is_windowed = !matches!(windows, Windows::Endless);
+        let emits = kept.filter(|_| !rows).map_or(if updates { Emits::Updates } else { Emits::Final }, Emits::Rows);
         Ok(Aggregate {
-            uses_time: is_windowed && !rows,
+            uses_time,
             max_group: match &layout.top_groups {
                 Some(top) if rows => keys::MAX_GROUP.min(top::MAX_BYTES / top.n),
                 _ if series.is_none() && layout.is_plain() => fixed::MAX_GROUP,
                 _ => keys::MAX_GROUP,
             },
-            extractor: Extractor::new(&layout, &identity, is_windowed),
-            fixed: Fixed::new(&by, hops, grace, updates, &layout),
+            extractor: Extractor::new(&layout, &identity, max_time),
+            fixed: Fixed::new(&by, grid, grace, emits, &layout),
             identity,
             layout,
             active,
@@ -160,7 +171,7 @@ impl Transform for Aggregate {
         self.finish();
         match outcome {
             Ok(Outcome::Added) => (),
-            Ok(Outcome::Late(end)) => self.late.refuse(end, now, out),
+            Ok(Outcome::Late(end)) => self.late.refuse(end, now, self.fixed.lateness_setting(), out),
             Ok(Outcome::Rejected(code, why)) => out.reject(code, why),
             Err((code, why)) => self.on_invalid.refuse(code, &why, out),
         }
@@ -212,6 +223,9 @@ impl Aggregate {
     fn fire(&mut self, key: &[u8], at: i64, out: &mut Output) {
         if !keys::is_reserved(key) {
             return self.fixed.close(key, at, out);
+        }
+        if kept::is_sweep(key) {
+            return self.fixed.sweep(at);
         }
         if distinct::resume_sweep(key, at) {
             return;

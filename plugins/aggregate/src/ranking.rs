@@ -11,9 +11,11 @@
 //! | `WINDOW` | The window's end | Its `Progress`. The key without the end is the timer |
 //! | `CANDIDATE` | The window's end, an `order`, the group | The result without its rank |
 
+use crate::calendar::Calendar;
+use crate::grid::Grid;
 use crate::horizon::Closed;
 use crate::input::Input;
-use crate::keys::Series;
+use crate::keys::{Mode, Series};
 use crate::layout::{Layout, Measure, Top};
 use crate::open::Open;
 use crate::order::Form;
@@ -32,7 +34,9 @@ const WINDOW: u8 = b'w';
 const CANDIDATE: u8 = b'c';
 
 pub struct Ranking {
-    series: Series,
+    /// With a calendar, each length of its windows is a series, and this is that of the last record.
+    pub series: Series,
+    calendar: Option<Rc<Calendar>>,
     closed: Closed,
     panes: Open<()>,
     /// The end of the last window that this call has found or made open.
@@ -42,9 +46,14 @@ pub struct Ranking {
 }
 
 impl Ranking {
-    pub fn new(series: Series, grace: i64, layout: &Rc<Layout>) -> Self {
+    pub fn new(by: &str, grid: Grid, grace: i64, layout: &Rc<Layout>) -> Self {
+        let (series, calendar) = match grid {
+            Grid::Hops(hops) => (Series::new(Mode::Ranking, by, hops.size, hops.advance), None),
+            Grid::Calendar(it) => (Series::new(Mode::Ranking, &format!("{by} per {}", it.name), 0, 0), Some(it)),
+        };
         Ranking {
             series,
+            calendar,
             closed: Closed::new(grace),
             panes: Open::new(layout),
             opened: None,
@@ -55,8 +64,15 @@ impl Ranking {
 
     #[inline(never)]
     pub fn add(&mut self, group: &[u8], input: &Input) -> Outcome {
-        let Series { length: size, advance, .. } = self.series;
-        let (pane, closed) = (input.at - input.at.rem_euclid(advance), self.closed.at(input.now));
+        let pane = match &self.calendar {
+            None => input.at - input.at.rem_euclid(self.series.advance),
+            Some(calendar) => {
+                let (start, end) = calendar.window(input.at);
+                (self.series.length, self.series.advance) = (end - start, end - start);
+                start
+            }
+        };
+        let (size, closed) = (self.series.length, self.closed.at(input.now));
         if pane + size <= closed {
             return Outcome::Late(pane + size);
         }
@@ -84,7 +100,7 @@ impl Ranking {
         if state::get_into(&entry.key, &mut self.value) {
             entry.totals.read(&self.value);
         } else {
-            let first_open = if closed > pane { closed - closed.rem_euclid(advance) } else { pane } + advance;
+            let first_open = if closed > pane { closed - (closed - pane) % advance } else { pane } + advance;
             if self.opened.replace(first_open) != Some(first_open)
                 && open(self.series, first_open, &entry.totals.layout)
             {

@@ -9,7 +9,7 @@
 //! | That key, a kind, a column, more | The entries of the group's `extremes`, `sorted` sets and distinct values |
 //! | `RANKING`, the window's start | The `Sorted` set of the groups, followed by its entries |
 
-use crate::config::Hops;
+use crate::grid::Grid;
 use crate::group::Group;
 use crate::input::Input;
 use crate::layout::{Layout, Top};
@@ -65,12 +65,12 @@ struct Open {
 
 pub struct Rows {
     layout: Rc<Layout>,
-    hops: Option<Hops>,
+    grid: Option<Grid>,
     /// See `Layout::fingerprint`.
     settings: u32,
     groups: Cache<Open, 4096>,
-    /// By the start of their window.
-    rankings: BTreeMap<i64, Sorted>,
+    /// With the start of their window.
+    rankings: Vec<(i64, Sorted)>,
     open_bytes: usize,
     /// Of the group that was summarized last.
     totals: Totals,
@@ -79,13 +79,13 @@ pub struct Rows {
 }
 
 impl Rows {
-    pub fn new(by: &str, hops: Option<Hops>, layout: &Rc<Layout>) -> Self {
+    pub fn new(by: &str, grid: Option<Grid>, layout: &Rc<Layout>) -> Self {
         Rows {
             layout: layout.clone(),
-            hops,
+            grid,
             settings: layout.fingerprint(by),
             groups: Cache::default(),
-            rankings: BTreeMap::new(),
+            rankings: Vec::new(),
             open_bytes: 0,
             totals: Totals::new(layout),
             key: Vec::new(),
@@ -101,9 +101,9 @@ impl Rows {
             Some((b"-", _)) => Change::TakeBack,
             _ => return Outcome::Rejected(CODE_PAUSE, UNMARKED),
         };
-        let applied = match self.hops {
+        let applied = match &self.grid {
             None => self.update(group, None, change, input, out),
-            Some(hops) => hops.around(input.at).try_for_each(|w| self.update(group, Some(w), change, input, out)),
+            Some(grid) => grid.around(input.at).try_for_each(|w| self.update(group, Some(w), change, input, out)),
         };
         applied.map_or_else(|fault| Outcome::Rejected(CODE_PAUSE, fault), |()| Outcome::Added)
     }
@@ -203,8 +203,10 @@ impl Rows {
         let mut scope = ranking_key(start_of(bounds));
         let ranking = self.ranking(start_of(bounds), &scope)?;
         let is_affected = before.iter().chain(&after).any(|item| ranking.admits(item, limit));
-        let mut earlier: BTreeMap<_, _> =
-            is_affected.then(|| ranks(ranking, limit.ties)).into_iter().flatten().collect();
+        let mut earlier = BTreeMap::new();
+        if is_affected {
+            earlier.extend(ranks(ranking, limit.ties));
+        }
         if before != after {
             before.map_or(Ok(()), |item| ranking.change(Change::TakeBack, item, limit, &mut scope))?;
             after.map_or(Ok(()), |item| ranking.change(Change::Add, item, limit, &mut scope))?;
@@ -227,12 +229,15 @@ impl Rows {
     }
 
     fn ranking(&mut self, start: i64, key: &[u8]) -> Result<&mut Sorted, Fault> {
+        if let Some(index) = self.rankings.iter().position(|open| open.0 == start) {
+            return Ok(&mut self.rankings[index].1);
+        }
         let mut loaded = Sorted::default();
-        if !self.rankings.contains_key(&start) && state::get_into(key, &mut self.value) {
+        if state::get_into(key, &mut self.value) {
             loaded.decode(&mut checked(&self.value, self.settings)?);
             self.open_bytes += loaded.held_bytes();
         }
-        Ok(self.rankings.entry(start).or_insert(loaded))
+        Ok(&mut self.rankings.push_mut((start, loaded)).1)
     }
 
     /// Stores the open groups and rankings.
@@ -245,7 +250,7 @@ impl Rows {
             }
             open.group.release();
         });
-        while let Some((start, ranking)) = self.rankings.pop_first() {
+        for (start, ranking) in self.rankings.drain(..) {
             store(&ranking_key(start), ranking.is_empty(), settings, value, |to| ranking.encode(to));
         }
         self.open_bytes = 0;

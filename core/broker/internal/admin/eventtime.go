@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
@@ -14,11 +15,29 @@ func (svc *Derivations) fillTimeDefaults(ctx context.Context, c *metadata.PutDer
 		if c.IdleTimeoutMS == metadata.IdleTimeoutAuto {
 			c.IdleTimeoutMS = metadata.FormerIdleTimeoutMS
 		}
-		return nil
+		return svc.refuseNewWindows(ctx, c)
 	}
 	c.DefaultIdleTimeoutMS = metadata.IdleTimeoutAuto
 	if c.Rows != nil { // no row is late
 		return nil
 	}
-	return svc.Transforms.Loader.FillTimeDefaults(ctx, c.Topic, c.Stages, metadata.DefaultDeadLetterTopic(abi.PlaceDerivation, c.Name))
+	letters := metadata.DefaultDeadLetterTopic(abi.PlaceDerivation, c.Name)
+	return svc.Transforms.Loader.FillTimeDefaults(ctx, c.Topic, c.Output, c.Stages, letters)
+}
+
+// refuseNewWindows refuses the windows that the previous release could not run.
+func (svc *Derivations) refuseNewWindows(ctx context.Context, c *metadata.PutDerivation) error {
+	loader := svc.Transforms.Loader
+	stages, err := loader.Image().ResolveStages(abi.PlaceDerivation, c.Topic, c.Stages)
+	for i, s := range stages {
+		traits, err := loader.Describe(ctx, loader.Image(), s)
+		if err != nil {
+			return err
+		}
+		if traits.UsesArrival || traits.TimeZone != "" {
+			return errcode.New(errcode.UnsupportedVersion, "derivation %s: stage %d has time_zone or keep_from, which need format version %d; "+
+				"finish the upgrade first", c.Name, i, metadata.KnownVersion)
+		}
+	}
+	return err
 }

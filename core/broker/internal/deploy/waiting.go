@@ -49,7 +49,7 @@ func (s *changeset) findKeptStates() {
 				continue
 			}
 			kept := keptState{derivation: n, stage: was[old], renamed: stage.ID != was[old].ID}
-			kept.waits = builtin.Describe(traits.Plugin, was[old].Config).Waits()
+			kept.waits = builtin.Describe(traits.Plugin, was[old].Config).Waits() && was[old].DefaultKeep == ""
 			if kept.cause = s.surroundings(n, old, now).cause(kept.waits); kept.cause != (flow.Node{}) {
 				s.kept = append(s.kept, kept)
 			}

@@ -46,7 +46,7 @@ func (s *Segment) ReachedFuture() bool { return s.future }
 // BeforeBatch precedes the run of a batch.
 func (s *Segment) BeforeBatch(batch record.Batch) {
 	s.appendTime = batch.IsLogAppendTime()
-	if s.present == 0 || batch.MaxTimestamp() > s.present {
+	if s.present == 0 || batch.MaxTimestamp() > s.present || s.traits.UsesArrival {
 		s.date(batch)
 	}
 }
