@@ -51,8 +51,9 @@ type Rebuild struct {
 	StartFrom string `json:"start_from"`
 	// Frozen means that the old version rests in every phase, because a deployment has changed the flow around it.
 	Frozen bool `json:"frozen,omitempty"`
-	// Mixed permits outputs that have other writers.
+	// Mixed permits outputs that have other writers, and Lossy a copy that misses records of a source.
 	Mixed bool `json:"mixed,omitempty"`
+	Lossy bool `json:"lossy,omitempty"`
 }
 
 // StandIn is an internal topic that gets the records which a copy has for a topic.
@@ -144,6 +145,7 @@ type BeginRebuild struct {
 	StartFrom string `json:"start_from"`
 	Frozen    bool   `json:"frozen,omitempty"`
 	Mixed     bool   `json:"mixed,omitempty"`
+	Lossy     bool   `json:"lossy,omitempty"`
 }
 
 // AdvanceRebuild moves a rebuild to a later phase, or notes a problem. It is refused with VERSION_CONFLICT if the rebuild has
@@ -196,7 +198,9 @@ func (c BeginRebuild) apply(next *Image, at time.Time) (Result, error) {
 			return Result{}, err
 		}
 	}
-	d.Rebuild = &Rebuild{Copy: &fresh, Phase: RebuildWaiting, StartedAt: at, StartFrom: c.StartFrom, Frozen: c.Frozen, Mixed: c.Mixed}
+	d.Rebuild = &Rebuild{
+		Copy: &fresh, Phase: RebuildWaiting, StartedAt: at, StartFrom: c.StartFrom, Frozen: c.Frozen, Mixed: c.Mixed, Lossy: c.Lossy,
+	}
 	d.UpdatedAt = at
 	trial.putDerivation(&d)
 	*next = trial

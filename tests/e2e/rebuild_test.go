@@ -230,6 +230,7 @@ func TestRebuildOfABadRow(t *testing.T) {
 	bad := strconv.FormatInt(produce(t, f.c, "items", 0, "bad=not JSON"), 10)
 	f.run(1, "wasmill derive skip shown --partition 0 --offset "+bad, "derive", "rebuild", "shown")
 	f.run(1, "--cancel", "status")
+	f.run(1, "Rebuild      shown: waiting", "status")
 	awaitStandIns(t, b, true)
 	f.run(0, "", "derive", "rebuild", "shown", "--cancel")
 	awaitStandIns(t, b, false)
@@ -387,4 +388,73 @@ func TestRebuildConvertsATotalToRows(t *testing.T) {
 	total("shown", "items", "", `{"by":"value.absent"}`)
 	await("shown", map[string]int{"": 30})
 	await("all", map[string]int{"": 1})
+}
+
+func TestRebuildPausesIfItMissesRecords(t *testing.T) {
+	t.Parallel()
+	f := newRebuiltFlow(t, harness.Start(t, harness.Options{}), 1, 30)
+	must(f.c.PutDerivation(deadline(t), "shown", editionSpec(0)))(t)
+	f.settle(0)
+	produce(t, f.c, "items", 0, "bad=not JSON")
+	f.run(1, "has paused", "derive", "rebuild", "shown")
+	must(f.c.DeleteRecords(deadline(t), "items", 0, client.Latest))(t)
+	f.run(0, "", "derive", "resume", "shown")
+	harness.Eventually(t, patience, func(ctx context.Context) error {
+		if r := must(f.c.Derivation(ctx, "shown"))(t).Rebuild; r == nil || !r.Paused || !strings.Contains(r.Error, "were deleted before") {
+			return fmt.Errorf("the rebuild is %+v", r)
+		}
+		return nil
+	})
+}
+
+// Both derivations of a chain change in one run. The second has a lookup and a route, and waits for the first.
+func TestApplyRebuildsAChain(t *testing.T) {
+	t.Parallel()
+	f := newRebuiltFlow(t, harness.Start(t, harness.Options{}), 1, 30)
+	file := filepath.Join(t.TempDir(), "flow.yaml")
+	for edition := range 2 {
+		stages := editionStages(edition)
+		text := fmt.Sprintf(`
+topics: [{name: low, config: {cleanup.policy: compact}}, {name: high, config: {cleanup.policy: compact}}]
+derivations:
+- {name: shown, topic: items, output: shown, reads: rows, stages: [{module: filter, config: %s}, {module: compute, config: %s}]}
+- name: sorted
+  topic: shown
+  output: low
+  reads: rows
+  stages:
+  - {module: lookup, config: {table: items, key: value.id, into: item}}
+  - {module: route, config: {routes: [{when: "value.item.id >= %d", to: high}]}}
+`, stages[0].Config, stages[1].Config, 10+10*edition)
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		f.run(0, "", "apply", "-f", file, "--no-trial")
+		f.settle(edition)
+		harness.Eventually(t, patience, func(context.Context) error {
+			got := map[int]shownRow{}
+			for _, topic := range []string{"low", "high"} {
+				last := map[string]string{}
+				for _, r := range rows(t, f.c, topic, 0) {
+					last[r.Key] = r.Value
+				}
+				for key, value := range last {
+					var r shownRow
+					if json.Unmarshal([]byte(value), &r) != nil {
+						continue // a tombstone
+					}
+					if got[r.ID] = r; r.ID >= 10+10*edition != (topic == "high") {
+						return fmt.Errorf("%s has row %s", topic, key)
+					}
+				}
+			}
+			if !maps.Equal(got, f.expected(edition)) {
+				return fmt.Errorf("the routes have %v", got)
+			}
+			return nil
+		})
+	}
+	if written := len(rows(t, f.c, "low", 0)); written > 8+20 { // the first edition has 8 rows there, and 20 keys can differ
+		t.Fatalf("low has %d records, so a key has changed twice", written)
+	}
 }

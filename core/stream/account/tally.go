@@ -102,6 +102,9 @@ func (t *Tally) AddMissed(from, to int64) {
 	}
 }
 
+// Missed returns the sum of AddMissed.
+func (t Tally) Missed() int64 { return t.counts[missed] }
+
 // Refused returns the tally of a batch that was refused as a whole: only the records that caused the refusal count, and the lookups.
 func (t Tally) Refused() Tally {
 	refused := Tally{lookups: t.lookups} // a missing row may be the cause

@@ -7,6 +7,8 @@ type Drain struct {
 	// Stopped means that the task is held, and has written nothing beyond Saved.
 	Stopped bool
 	Err     string
+	// Reruns means that rows must still follow a change of a lookup table, and Missed that retention has overtaken the task.
+	Reruns, Missed bool
 }
 
 // Drains describes the source partitions of a derivation that this broker leads.
@@ -14,8 +16,17 @@ func (m *Manager) Drains(id uint64) map[int32]Drain {
 	drains := map[int32]Drain{}
 	for _, t := range m.tasksOf(id) {
 		if t.Source.Leads() {
-			drains[t.Number] = Drain{Saved: t.commit.Stored(), Stopped: t.Meta.Held && t.stopped.Load(), Err: t.progress().Err}
+			drains[t.Number] = Drain{
+				Saved: t.commit.Stored(), Stopped: t.Meta.Held && t.stopped.Load(), Err: t.progress().Err,
+				Reruns: t.reruns.pending(), Missed: t.counts.hasMissed(),
+			}
 		}
 	}
 	return drains
+}
+
+func (o *outcomeCounts) hasMissed() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.current.tally.Missed() > 0
 }

@@ -78,7 +78,7 @@ func (svc *Derivations) RebuildAgain(ctx context.Context, name string) error {
 	}
 	r := RebuildRequest{Name: name, Spec: spec}
 	if d := svc.Meta.Image().Derivation(name); d != nil && d.Rebuild != nil { // the rebuild that it replaces has passed the checks
-		r.Allow = api.RebuildSpec{AllowMixed: d.Rebuild.Mixed, AllowDuplicates: true, AllowDataLoss: true}
+		r.Allow = api.RebuildSpec{AllowMixed: d.Rebuild.Mixed, AllowDuplicates: true, AllowDataLoss: d.Rebuild.Lossy}
 	}
 	_, err = svc.Rebuild(ctx, r)
 	return err
@@ -125,7 +125,7 @@ func (svc *Derivations) RebuildCommand(ctx context.Context, image *metadata.Imag
 	if old.Rebuild != nil {
 		spec.StartFrom = cmp.Or(spec.StartFrom, old.Rebuild.StartFrom)
 	}
-	c.StartFrom, c.Mixed = cmp.Or(spec.StartFrom, old.StartFrom), r.Allow.AllowMixed
+	c.StartFrom, c.Mixed, c.Lossy = cmp.Or(spec.StartFrom, old.StartFrom), r.Allow.AllowMixed, r.Allow.AllowDataLoss
 	if spec.StartFrom = c.StartFrom; c.StartFrom == metadata.StartLatest {
 		spec.StartFrom = metadata.StartEarliest
 	}

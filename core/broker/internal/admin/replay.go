@@ -70,6 +70,9 @@ func (svc *Derivations) checkDownstream(ctx context.Context, from flow.Node) err
 	if at := slices.IndexFunc(doubled, delivers); at >= 0 {
 		victim, instead = doubled[at], "create another derivation with a new output topic"
 	}
+	if d := image.Derivation(from.Name); d != nil && image.Topic(d.Output).Compacted() {
+		instead = "rebuild it, which writes only the rows that differ, or " + instead
+	}
 	return errcode.New(errcode.InvalidRequest, "the replay would write the output of %s again, and %s would process it a second time; "+
 		"%s, or accept the duplicates with allow_duplicates (--allow-duplicates)", from, victim, instead).
 		With("used_by", []string{victim.String()})

@@ -86,7 +86,8 @@ func (s *Service) ask(ctx context.Context, queries []query) []report {
 			all[i].Delivers = all[i].Delivers || r.Delivers
 			for number, p := range r.Partitions {
 				if known, ok := all[i].Partitions[number]; ok { // one of the two is a deposed leader
-					p = derive.Drain{Saved: max(p.Saved, known.Saved), Stopped: p.Stopped && known.Stopped, Err: cmp.Or(p.Err, known.Err)}
+					p.Saved, p.Stopped, p.Err = max(p.Saved, known.Saved), p.Stopped && known.Stopped, cmp.Or(p.Err, known.Err)
+					p.Reruns, p.Missed = p.Reruns || known.Reruns, p.Missed || known.Missed
 				}
 				all[i].Partitions[number] = p
 			}

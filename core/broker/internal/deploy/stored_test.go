@@ -30,7 +30,7 @@ func stages(texts ...string) (all []api.Stage) {
 }
 
 func view(name, topic string, stages []api.Stage) api.DeploymentChange {
-	return api.DeploymentChange{Kind: "view", Name: name, View: &api.ViewSpec{Topic: topic, Stages: stages}}
+	return api.DeploymentChange{Kind: "view", Name: name, View: &api.ViewSpec{Topic: topic, Stages: stages, HiddenRows: api.HiddenRowsOmit}}
 }
 
 func deletion(kind, name string) api.DeploymentChange {

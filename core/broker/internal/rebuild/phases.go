@@ -24,6 +24,8 @@ const (
 	// closeEnough is how long the copy may have needed for its last backlog when the old version stops. It exceeds the time
 	// between two saved positions of a busy task.
 	closeEnough = 6 * time.Second
+	// patienceForReruns bounds the wait for lookup tables while the old version still runs.
+	patienceForReruns = time.Minute
 )
 
 // errSuperseded means that the rebuild has ended, or that another attempt continues it.
@@ -159,7 +161,7 @@ func (r *run) awaitUpstream(ctx context.Context) error {
 func (r *run) catchUp(ctx context.Context) error {
 	for last := time.Duration(math.MaxInt64); ; {
 		began := time.Now()
-		if err := r.reachEnds(ctx, heads); err != nil {
+		if err := r.reachRows(ctx, patienceForReruns); err != nil {
 			return err
 		}
 		if err := r.reachEnds(ctx, tails); err != nil {
@@ -178,7 +180,30 @@ func (r *run) overtake(ctx context.Context) error {
 	if err := r.Changes.Enforce(ctx, []reconcile.Subject{{Place: abi.PlaceDerivation, Name: r.name}}); err != nil {
 		return err
 	}
-	return r.reachEnds(ctx, heads)
+	return r.reachRows(ctx, closeEnough)
+}
+
+// reachRows waits until the heads have processed the records and the changes of lookup tables that there are now. Tables can
+// change without a pause, so it waits for those only for some time.
+func (r *run) reachRows(ctx context.Context, patience time.Duration) error {
+	if err := r.reachEnds(ctx, heads); err != nil {
+		return err
+	}
+	until := time.Now().Add(patience)
+	return r.eachStep(heads, func(step *metadata.Derivation, source *metadata.Topic) error {
+		if !step.OnRows() || !slices.ContainsFunc(step.Stages, func(s metadata.Stage) bool { return len(s.Tables) > 0 }) {
+			return nil
+		}
+		settled := map[int32]bool{}
+		err := r.awaitTasks(ctx, step, source, func(number int32, task derive.Drain) bool {
+			settled[number] = settled[number] || !task.Reruns || time.Now().After(until)
+			return settled[number]
+		})
+		if err != nil {
+			return err
+		}
+		return r.reachEnd(ctx, step, source) // the source has the rows that run again as ticks
+	})
 }
 
 // drain waits until the heads have stopped, and the tail has processed their records.
@@ -197,13 +222,15 @@ func tails(d *metadata.Derivation) []*metadata.Derivation { return d.Steps()[len
 
 // reachEnds waits until steps have saved positions after the records that their sources have now.
 func (r *run) reachEnds(ctx context.Context, steps selection) error {
-	return r.eachStep(steps, func(step *metadata.Derivation, source *metadata.Topic) error {
-		ends, err := r.ends(ctx, source, false)
-		if err != nil {
-			return err
-		}
-		return r.awaitTasks(ctx, step, source, func(number int32, task derive.Drain) bool { return task.Saved >= ends[number] })
-	})
+	return r.eachStep(steps, func(step *metadata.Derivation, source *metadata.Topic) error { return r.reachEnd(ctx, step, source) })
+}
+
+func (r *run) reachEnd(ctx context.Context, step *metadata.Derivation, source *metadata.Topic) error {
+	ends, err := r.ends(ctx, source, false)
+	if err != nil {
+		return err
+	}
+	return r.awaitTasks(ctx, step, source, func(number int32, task derive.Drain) bool { return task.Saved >= ends[number] })
 }
 
 // awaitStopped waits until held steps have saved their last positions, and makes those durable. After the switch, no output could
@@ -234,16 +261,22 @@ func (r *run) eachStep(steps selection, do func(step *metadata.Derivation, sourc
 	return nil
 }
 
+// awaitTasks waits until all tasks of a step are done. It refuses a copy that retention has overtaken.
 func (r *run) awaitTasks(ctx context.Context, step *metadata.Derivation, source *metadata.Topic, done func(int32, derive.Drain) bool) error {
-	return r.await(ctx, func(*metadata.Rebuild) bool {
-		tasks := r.Drains(ctx, step.ID)
+	var missed bool
+	err := r.await(ctx, func(b *metadata.Rebuild) bool {
+		tasks, all := r.Drains(ctx, step.ID), true
 		for number := range source.Partitions {
-			if task, led := tasks[number]; !led || !done(number, task) {
-				return false
-			}
+			task, led := tasks[number]
+			missed, all = missed || task.Missed && !b.Lossy, led && done(number, task) && all
 		}
-		return true
+		return all || missed
 	})
+	if missed {
+		return refusal{errors.New("records of its source were deleted before it had read them; " +
+			"cancel the rebuild, or accept the loss and start it again with allow_data_loss")}
+	}
+	return err
 }
 
 // ends is lookup.Log.End for all partitions.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/cmdline"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/rebuilds"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/api/health"
 	client "github.com/wasmill/wasmill/sdk/client/go"
@@ -30,10 +33,11 @@ type Health struct {
 	Lag         int64     `json:"lag"` // records that derivations have yet to read
 	Problems    []problem `json:"problems"`
 
-	Brokers               []brokerHealth `json:"brokers,omitempty"` // those that report their disk and metadata
-	UnderReplicatedTopics []string       `json:"under_replicated_topics,omitempty"`
-	Links                 []linkHealth   `json:"links,omitempty"`
-	RemoteBytes           int64          `json:"remote_bytes,omitempty"` // in the tier store
+	Brokers               []brokerHealth          `json:"brokers,omitempty"` // those that report their disk and metadata
+	UnderReplicatedTopics []string                `json:"under_replicated_topics,omitempty"`
+	Links                 []linkHealth            `json:"links,omitempty"`
+	Rebuilds              map[string]*api.Rebuild `json:"rebuilds,omitempty"`     // by derivation
+	RemoteBytes           int64                   `json:"remote_bytes,omitempty"` // in the tier store
 
 	Auth    string                `json:"auth,omitempty"` // off, log or on
 	Secrets *api.SecretEncryption `json:"secrets,omitempty"`
@@ -138,8 +142,12 @@ func (h *Health) addTotals(ctx context.Context, c *client.Client) error {
 		h.RemoteBytes += t.RemoteBytes
 	}
 	derivations, err := c.Derivations(ctx)
+	h.Rebuilds = map[string]*api.Rebuild{}
 	for _, d := range derivations {
 		h.Derivations++
+		if d.Rebuild != nil {
+			h.Rebuilds[d.Name] = d.Rebuild
+		}
 		for _, p := range d.Progress {
 			h.Lag += p.Lag
 		}
@@ -179,6 +187,9 @@ func (a commands) showHealth(w io.Writer, h *Health) error {
 		fmt.Fprintf(w, "Tier store   %s\n", display.Size(h.RemoteBytes))
 	}
 	fmt.Fprintf(w, "Derivations  %s, %s behind\n", display.Count(h.Derivations), display.Plural(h.Lag, "record"))
+	for _, name := range slices.Sorted(maps.Keys(h.Rebuilds)) {
+		fmt.Fprintf(w, "Rebuild      %s: %s\n", name, rebuilds.Describe(h.Rebuilds[name]))
+	}
 	h.showLinks(w)
 	h.showAccess(w)
 	h.showBrokers(w)
