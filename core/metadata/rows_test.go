@@ -71,9 +71,22 @@ func TestRowsAreRepartitionedOnlyIfTheyMustMeet(t *testing.T) {
 				t.Errorf("%s: a step is %+v", name, step)
 			}
 		}
-		if d.ChecksStrays() || d.Shuffle != nil && d.Shuffle.Orders(d.Stages) {
+		if d.Shuffle != nil && d.Shuffle.Orders(d.Stages) {
 			t.Errorf("%s: the rules of events apply to %+v", name, d)
 		}
+		if spread := image.Topic("in").Partitions > 1 && c.want != 1; d.ChecksStrays() != spread {
+			t.Errorf("%s: whether it looks for keys in several partitions is not %v", name, spread)
+		}
+	}
+}
+
+func TestRowsPauseOnceNoPartitionerExplainsTheirKeys(t *testing.T) {
+	ruleOut := func(p Partitioners) Command { return NoteStrays{ID: 1, Version: 1, RuledOut: p} }
+	if d := withRowTopics(t, 3, sumOfRows(byCountry), ruleOut(Murmur2|FNV1a)).Derivation("d"); d.Paused {
+		t.Errorf("one partitioner remains: %+v", d)
+	}
+	if d := withRowTopics(t, 3, sumOfRows(byCountry), ruleOut(Murmur2|FNV1a), ruleOut(CRC32)).Derivation("d"); !d.Paused || !d.NeedsSingleTail() {
+		t.Errorf("none remains: %+v", d)
 	}
 }
 
