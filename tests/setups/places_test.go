@@ -31,7 +31,7 @@ var inPipeline = &place{
 var inView = &place{
 	name: "view", policies: []string{"drop", "skip"}, unknown: client.CodeUnknownView,
 	put: func(r *run, n *node, stages []client.Stage) (any, error) {
-		return r.client.PutView(r.ctx, n.name, n.source.name, stages)
+		return r.client.PutViewSpec(r.ctx, n.name, client.ViewSpec{Topic: n.source.name, Stages: stages, HiddenRows: api.HiddenRowsOmit})
 	},
 	get:    func(r *run, n *node) (any, error) { return r.client.View(r.ctx, n.name) },
 	remove: func(r *run, n *node) error { return r.client.DeleteView(r.ctx, n.name) },
@@ -42,6 +42,7 @@ var inDerivation = &place{
 	name: "derivation", policies: []string{"drop", "skip"}, unknown: client.CodeUnknownDerivation,
 	put: func(r *run, n *node, stages []client.Stage) (any, error) {
 		spec := client.DerivationSpec{Topic: n.source.name, Output: n.output.name, Stages: stages, IdleTimeoutMS: api.IdleTimeoutOff}
+		spec.Reads = api.ReadsEvents // the model counts each record, also in a compacted topic
 		return r.client.PutDerivation(r.ctx, n.name, spec, r.conditions()...)
 	},
 	get:    func(r *run, n *node) (any, error) { return r.client.Derivation(r.ctx, n.name) },
