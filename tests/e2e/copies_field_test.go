@@ -28,6 +28,7 @@ topics:
   - {name: orders}
   - {name: cities}
   - {name: counts}
+  - {name: moved, config: *table}
   - {name: unrelated}
 views:
   - {name: full, topic: orders, stages: [{module: lookup, config: {table: customers, key: value.customer, into: row}}]}
@@ -37,17 +38,20 @@ derivations:
   - name: mask
     topic: renamed
     output: masked
+    reads: events
     stages:
       - {module: route, config: {routes: [{when: value.vip == true, to: vips}]}}
       - {module: redact, config: {mask: [address]}, on_error: dead_letter, dead_letter_topic: dead}
   - name: rekey
     topic: customers
     output: by-mail
+    reads: events
     stages: [{module: rekey, config: {fields: [mail]}}, {module: project, config: {fields: {city: city}}}]
+  - {name: move, topic: customers, output: moved, stages: [{module: rekey, config: {fields: [mail]}}]}
   - {name: script, topic: customers, output: scripted, stages: [{module: remember}]}
   - {name: slow, topic: customers, output: slow, stages: [{module: pass}]}
   - {name: cities, topic: orders, output: cities, stages: [{module: lookup, config: {table: customers, key: value.customer, fields: [city]}}]}
-  - {name: counts, topic: customers, output: counts, stages: [{module: aggregate, config: {by: value.city}}]}
+  - {name: counts, topic: customers, output: counts, reads: events, stages: [{module: aggregate, config: {by: value.city}}]}
 sinks:
   - {name: crm, topic: full, http: {url: "URL"}}
 `
@@ -84,6 +88,7 @@ func TestCopiesOfAField(t *testing.T) {
 		"topic vips": "yes no_deadline", "topic dead": "possibly dead_letter not_compacted", "topic by-mail": "yes key_changed",
 		"topic scripted": "possibly unknown_stage", "derivation script": "possibly state", "topic slow": "yes later_deadline",
 		"derivation cities": "yes", "derivation rekey": "yes", "sink crm": "yes external looked_up",
+		"derivation move": "possibly", "topic moved": "yes",
 	}
 	var found api.FieldCopies
 	must(0, json.Unmarshal([]byte(cliOutput(t, b, "topic", "copies", "customers", "--field", "value.mail", "--json")), &found))(t)

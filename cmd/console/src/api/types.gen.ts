@@ -1026,6 +1026,10 @@ export interface DryRunRequest {
   record_topics?: string[] | null;
   /** Afterwards, repeat the records for this many milliseconds, and return bench. Not with inputs. */
   bench_ms?: number | null;
+  /** As in a derivation; by default, what a new one with this stage, or with stages, would read. On rows, tombstones are dropped, and so is a record for the first stage if a later one has its key. */
+  reads?: "" | "rows" | "events" | null;
+  /** All stages of the derivation in a chain of dry runs. They only decide the default of reads. A module that is not stored counts as the built-in plugin of its name, or else as a stateless module. */
+  stages?: Stage[] | null;
 }
 
 /** DryRunResult is the response to a dry run. */
