@@ -29,12 +29,10 @@ const MisreadRows = "it reads rows or running totals as events, so a changed or 
 
 // examineReading reports a derivation whose results are wrong because of how it reads or groups its records.
 func (r *report) examineReading(p problem, d api.Derivation) {
-	rebuild := "'wasmill derive rebuild " + d.Name + "' computes its results from the current rows."
 	switch {
 	case d.MisreadsRows:
-		r.warn(p, MisreadRows, rebuild+" If each record is meant to count, set 'reads: events' (--reads events).")
-	case d.SplitGroups && d.Reads == api.ReadsRows:
-		r.warn(p, strings.Join(d.Warnings, "; "), rebuild)
+		r.warn(p, MisreadRows, "'wasmill derive rebuild "+d.Name+"' computes its results from the current rows. "+
+			"If each record is meant to count, set 'reads: events' (--reads events).")
 	case d.SplitGroups:
 		r.warn(p, strings.Join(d.Warnings, "; "), "'wasmill derive replay "+d.Name+"' deletes its state and processes topic "+d.Topic+" again.")
 	}
