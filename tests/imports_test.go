@@ -243,6 +243,7 @@ var inTests = map[string][]string{
 
 	"core/stream/lookup": {"core/guard/admission"},                        // likewise
 	"core/stream/derive": {"core/guard/admission", "core/api", "plugins"}, // windows are tested with the real plugins
+	"core/stream/rows":   {"wasm/engine", "plugins"},                      // so are rows
 	"raftstore/log":      {"raftstore/internal/wakeups"},
 	"raftstore/vfs":      {"raftstore/internal/wakeups"},
 

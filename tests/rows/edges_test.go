@@ -68,7 +68,7 @@ func TestACorrectedTableEndsThePauseOfAJoin(t *testing.T) {
 		stage("compute", `{"value":"value.amount * value.rate"}`)), 1)
 	s.expect("prices", map[string]any{"a": 10})
 	s.write("rates", row("eur", `{"rate":"high"}`))
-	if d := s.awaitPause("prices"); !strings.Contains(d.Progress[0].Error, "a lookup table has changed") {
+	if d := s.awaitPause("prices"); !strings.Contains(d.Progress[0].Error, `so the row with the key "a" runs again`) {
 		t.Errorf("%+v", d.Progress)
 	}
 	s.write("rates", row("eur", `{"rate":3}`))

@@ -219,11 +219,18 @@ func (r *run) taken(changes []change) []change {
 	return slices.DeleteFunc(changes, func(c change) bool { return !r.takes(c.source) })
 }
 
+// faultOf adds the fault of a stage on a change, if the run takes it. The offset of a tick tells a user nothing, so the key is named.
+func (r *run) faultOf(c *change, f pipeline.Fault) {
+	if len(r.position.Reruns) > 0 {
+		f.Message = fmt.Sprintf("a lookup table has changed, so the row with the key %.64q runs again: %s", c.row.Key, f.Message)
+	}
+	if f.Source = c.source; r.takes(c.source) {
+		r.addFault(f)
+	}
+}
+
 // addFault adds a fault whose source is an input record.
 func (r *run) addFault(f pipeline.Fault) {
-	if len(r.position.Reruns) > 0 {
-		f.Message = "a row runs again because a lookup table has changed: " + f.Message
-	}
 	if r.out.AddFault(f); f.Paused {
 		r.end = min(r.end, f.Source)
 	}

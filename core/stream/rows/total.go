@@ -43,9 +43,7 @@ func (r *run) total() error {
 			f.Message = "the former version of the row cannot be subtracted: " + f.Message + "; correct the cause and resume the derivation, or rebuild it"
 			f.Outcome, f.Paused, f.Discarded, f.Waived, f.Limit = pipeline.OutcomeFailed, true, false, false, true
 		}
-		if f.Source = r.rows[p.changes[f.Source]].source; r.takes(f.Source) {
-			r.addFault(f)
-		}
+		r.faultOf(&r.rows[p.changes[f.Source]], f)
 	}
 	groups := groupList{run: r}
 	for _, e := range p.result.Own {
@@ -106,8 +104,8 @@ func (r *run) leavingTotal(l *pipeline.Leaving) error {
 func (r *run) withdrawRefused(p *phase) (found bool) {
 	for _, f := range p.result.Faults {
 		if c := &r.rows[p.changes[f.Source]]; !f.Paused && !takesBack(&p.records[f.Source]) {
-			f.Source, c.results, found = c.source, nil, true
-			r.addFault(f)
+			c.results, found = nil, true
+			r.faultOf(c, f)
 		}
 	}
 	for _, e := range p.result.Routed {

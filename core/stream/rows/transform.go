@@ -104,9 +104,7 @@ func (r *run) collect(p *phase, changes []change, last bool) {
 	out := &p.result
 	r.out.Lookups = append(r.out.Lookups, out.Lookups...)
 	for _, f := range out.Faults {
-		if f.Source = changes[p.changes[f.Source]].source; r.takes(f.Source) {
-			r.addFault(f)
-		}
+		r.faultOf(&changes[p.changes[f.Source]], f)
 	}
 	sortBySource(out.Routed)
 	for own, routed := out.Own, out.Routed; len(own)+len(routed) > 0; {
