@@ -94,6 +94,11 @@ func (c PutDerivation) identify(image *Image, old, d *Derivation) (current []Sta
 	if err := m.inherit(); err != nil {
 		return nil, err
 	}
+	for n := range stages[1:] {
+		if c.Stages[n].DefaultKeep != "" && stages[n].DefaultKeep == "" { // it continues with final results
+			stages[n+1].GetsRows = false
+		}
+	}
 	for _, s := range slices.Concat(m.returned, m.proposed) {
 		if s.ID == "" {
 			s.ID = defaultStageID(s.Module, slices.Concat(current, stages))

@@ -50,8 +50,8 @@ func (l *Loader) describeAll(ctx context.Context, image *metadata.Image, stages 
 			config = s.Config
 		}
 		name := builtin.Name(hash)
-		traits := builtin.Describe(name, withDefaultKeep(s, config))
-		all[i] = step{Stage: s, Traits: *traits, stored: builtin.Describe(name, s.Config), sha256: m.SHA256, knowsKeep: builtin.KnowsKeep(hash)}
+		traits, stored := builtin.Describe(name, withDefaultKeep(s, config)), builtin.Describe(name, withDefaultKeep(s, s.Config))
+		all[i] = step{Stage: s, Traits: *traits, stored: stored, sha256: m.SHA256, knowsKeep: builtin.KnowsKeep(hash)}
 		all[i].earlyRekey, all[i].keyValues = builtin.KeepsTombstones(hash), builtin.ComparesKeyValues(hash)
 		if all[i].needsSecret = builtin.NeedsSecret(hash, s.Config); all[i].needsSecret {
 			all[i].Traits, all[i].stored = *all[i].WithSecret(), all[i].stored.WithSecret()

@@ -21,9 +21,9 @@ func keepFor(source, output *metadata.Topic) string {
 }
 
 // mayKeep reports whether the stage at an index may emit its windows as rows by default. Each correction must then replace the
-// earlier row in the output, which a later stage could prevent.
+// earlier row in the output, which a later stage could prevent. A filter does not, because it gets rows.
 func (all steps) mayKeep(index int) bool {
-	const loseRows = builtin.Unknown | builtin.Filters | builtin.Splits | builtin.MayRoute | builtin.Deduplicates
+	const loseRows = builtin.Unknown | builtin.Splits | builtin.MayRoute | builtin.Deduplicates
 	loses := func(s step) bool { return s.Is(loseRows) || s.ChangesKeys }
 	return all[index].stored.MayKeep && all[index].knowsKeep && !slices.ContainsFunc(all[index+1:], loses)
 }

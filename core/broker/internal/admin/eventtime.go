@@ -2,8 +2,8 @@ package admin
 
 import (
 	"context"
+	"fmt"
 
-	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
@@ -35,8 +35,7 @@ func (svc *Derivations) refuseNewWindows(ctx context.Context, c *metadata.PutDer
 			return err
 		}
 		if traits.UsesArrival || traits.TimeZone != "" {
-			return errcode.New(errcode.UnsupportedVersion, "derivation %s: stage %d has time_zone or keep_from, which need format version %d; "+
-				"finish the upgrade first", c.Name, i, metadata.KnownVersion)
+			return refuseBeforeUpgrade(fmt.Sprintf("derivation %s: stage %d", c.Name, i), "time_zone or keep_from")
 		}
 	}
 	return err

@@ -85,12 +85,22 @@ func TestWindowsOfATableStayFinal(t *testing.T) {
 	s := newSite(t, 1)
 	windows, final := s.builtin("aggregate", `{"size":"1m"}`), s.builtin("aggregate", `{"size":"1m","emit":"final"}`)
 	s.fill("chosen", final)
-	s.fill("filtered", windows, s.builtin("filter", `{"keep":"value.count < 3"}`))
-	s.fill("continued", final)
-	s.fill("continued", windows)
+	s.fill("rekeyed", windows, s.builtin("rekey", `{"fields":["start"]}`))
+	filter := s.builtin("filter", `{"keep":"value.count < 3"}`)
+	s.fill("continued", final, filter)
+	s.fill("continued", windows, filter)
 	s.put("in", 0, "1", 0, 1, 2*minute)
-	for _, table := range []string{"chosen", "filtered", "continued"} {
+	for _, table := range []string{"chosen", "rekeyed", "continued"} {
 		s.wantCounts(table, 2)
+	}
+}
+
+func TestAFilterDeletesACorrectedWindow(t *testing.T) {
+	s := newSite(t, 1)
+	s.fill("rare", s.builtin("aggregate", `{"size":"1m"}`), s.builtin("filter", `{"keep":"value.count < 2"}`))
+	s.put("in", 0, "1", 0, 90*minute, 1)
+	if got := brokertest.ReadN(t, s.Broker, "rare", 0, 3); got[0] == "" || got[1] == "" || got[2] != "" {
+		t.Errorf("got %q, want two windows and a tombstone", got)
 	}
 }
 
