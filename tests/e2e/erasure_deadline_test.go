@@ -33,7 +33,7 @@ derivations:
     topic: orders
     output: results
     stages: [{module: lookup, config: {table: customers, key: value.customer, fields: [city]}}]
-  - {name: counts, topic: customers, output: results, stages: [{module: aggregate, on_error: pause, config: {by: value.city, fields: [age]}}]}
+  - {name: counts, topic: customers, output: results, reads: events, stages: [{module: aggregate, config: {by: value.city, fields: [age]}}]}
   - {name: last, topic: customers, output: results, stages: [{module: remember}]}
 `
 

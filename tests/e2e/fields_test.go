@@ -72,7 +72,7 @@ func (f *fieldFlow) want(topic, want string, stages ...string) {
 // derive creates a derivation into a new compacted topic of its name.
 func (f *fieldFlow) derive(name, source string, stages ...string) {
 	f.cli("topic", "create", name, "--cleanup", "compact", "--partitions", "1")
-	args := []string{"derive", "create", name, "--topic", source, "--output", name}
+	args := []string{"derive", "create", name, "--topic", source, "--output", name, "--reads", "events"}
 	for _, stage := range stages {
 		args = append(args, "-s", stage)
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
-	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/metadata/flow"
@@ -127,7 +126,7 @@ func (k *check) runChain(ctx context.Context, spec transform.Spec, input []batch
 			return stages, err
 		}
 		if spec.Rows { // the stages see no tombstones
-			input = shape.Convert(input, func(b batch) batch { return b.without(func(r *record.Record) bool { return r.Value == nil }) })
+			input = withoutTombstones(input)
 		}
 		s := k.newStage(ctx, trial, k.formatOf(ctx, recordsOf(input), expected))
 		s.afterSplit = split
@@ -145,6 +144,13 @@ func (k *check) runChain(ctx context.Context, spec transform.Spec, input []batch
 		stages, expected, split = append(stages, s), s.output(), s.sharesKeys()
 	}
 	return stages, nil
+}
+
+func withoutTombstones(batches []batch) (rows []batch) {
+	for i := range batches {
+		rows = append(rows, batches[i].without(func(r *record.Record) bool { return r.Value == nil }))
+	}
+	return rows
 }
 
 // run takes batches through the stage, and returns the records that stay in the topic.
