@@ -65,6 +65,7 @@ func checkFeatures(t *testing.T, c *client.Client, version int) {
 	}
 	if version >= 21 {
 		checkDefaults(t, c)
+		checkRows(t, c)
 	}
 }
 

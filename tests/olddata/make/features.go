@@ -26,7 +26,7 @@ var (
 		{9, statefulDerivation}, {9, allWrites},
 		{10, stageIDs}, {10, watermarks}, {10, pausedAtRecord}, {10, replayMarks},
 		{11, lookupTables}, {15, repartitioned}, {15, grownTable}, {15, skippedRecord}, {16, joinedStreams},
-		{17, windowOfWindows}, {21, defaultWindow}, {21, skippedInView},
+		{17, windowOfWindows}, {21, defaultWindow}, {21, skippedInView}, {21, totalOfRows},
 	}
 	beforeKill = []feature{{9, laterVisits}, {20, delayedJobs}, {5, queue}, {5, transactions}}
 )
