@@ -18,11 +18,11 @@ func (a commands) deriveRebuild() *cobra.Command {
 		Use:   "rebuild DERIVATION",
 		Short: "Recompute the results of a derivation beside the running version",
 		Long: `Recompute the results of a derivation from the start of its source, while the old version keeps running.
-Its output topics then get only the rows that differ, and tombstones for those that are gone. Readers keep their
-offsets. A derivation that reads a table as events by default is converted to rows.
+Its output topics then get only the rows that differ, and tombstones for those that are gone. Readers keep
+their offsets. A derivation that reads a table as events by default is converted to rows.
 
-The outputs must be tables. The rebuild continues in the cluster if this command or a broker is killed; repeat the
-command to wait for it.`,
+The outputs must be tables. The rebuild continues in the cluster if this command or a broker is killed;
+repeat the command to wait for it.`,
 		Example:           "  wasmill derive rebuild revenue\n  wasmill derive rebuild revenue --cancel",
 		Args:              cmdline.Args(1, 1),
 		ValidArgsFunction: a.Arguments(completion.Derivations),
