@@ -79,16 +79,16 @@ func (f *fieldFlow) rescaled() {
 	f.write("times", avroRecord("T", "at", avroMillis), `{"at":2000}`)
 	f.derive("times-json", "times", "pass,encode=json")
 	awaitEnd(f.T, f.c, "times-json", 0, 1)
-	f.cli("view", "create", "recent", "--topic", "times", "-s", recent)
-	f.cli("view", "create", "timed", "--topic", "times", "-s", `filter,decode=true,config={"keep":"value.at exists"}`)
-	f.cli("view", "create", "recent-json", "--topic", "times-json", "-s", `filter,on_error=drop,config={"keep":"value.at > 1000"}`)
+	f.cli("view", "create", "recent", "--topic", "times", "--hidden-rows", "omit", "-s", recent)
+	f.cli("view", "create", "timed", "--topic", "times", "--hidden-rows", "omit", "-s", `filter,decode=true,config={"keep":"value.at exists"}`)
+	f.cli("view", "create", "recent-json", "--topic", "times-json", "--hidden-rows", "omit", "-s", `filter,on_error=drop,config={"keep":"value.at > 1000"}`)
 	f.want("times-json", `{"at":2000}`, `filter,config={"keep":"value.at > 1000"}`)
 	f.write("times", avroRecord("T", "at", avroMicros), `{"at":5000}`) // 5 ms
 	awaitEnd(f.T, f.c, "times-json", 0, 2)
 	consume("recent", `{"at":2000}`)
 	consume("timed", `{"at":2000} {"at":5000}`)
 	consume("recent-json", "")
-	f.cli("view", "create", "recent", "--topic", "times", "-s", "pass", "-s", recent) // the filter is still that for milliseconds
+	f.cli("view", "create", "recent", "--topic", "times", "--hidden-rows", "omit", "-s", "pass", "-s", recent) // the filter is still that for milliseconds
 	consume("recent", `{"at":2000}`)
 
 	// A new stage gets microseconds, and the records keep their units.

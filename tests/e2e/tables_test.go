@@ -152,7 +152,7 @@ func TestAStageNeedsPermissionForItsTables(t *testing.T) {
 		for _, tables := range [][]string{nil, {name}} {
 			stages, errs := []client.Stage{{Module: "lookup", Config: config, Tables: tables}}, map[string]error{}
 			dryRun := client.DryRun{Config: config, Tables: tables, Records: []client.JSONRecord{{ValueB64: []byte(`1`)}}}
-			_, errs["view"] = app.PutView(ctx, "app-view", "app-in", stages)
+			_, errs["view"] = app.PutViewSpec(ctx, "app-view", client.ViewSpec{Topic: "app-in", Stages: stages, HiddenRows: "omit"})
 			_, errs["pipeline"] = app.SetPipeline(ctx, "app-in", stages)
 			_, errs["derivation"] = app.PutDerivation(ctx, "app-d", client.DerivationSpec{Topic: "app-in", Output: "app-out", Stages: stages})
 			_, errs["dry run"] = app.DryRunModule(ctx, "lookup", 0, dryRun)

@@ -47,7 +47,7 @@ func direct(t *testing.T, b *brokertest.Broker, c api.DeploymentChange, mixed bo
 func TestStateMustBeEmptyOrReset(t *testing.T) {
 	t.Parallel()
 	const (
-		window = `aggregate {"size":"1h","last":["email"]}`
+		window = `aggregate {"size":"1h","emit":"final","last":["email"]}`
 		total  = `aggregate {"last":["email"]}`
 		early  = `redact {"mask":["email"]}`
 		late   = `redact {"mask":["last.email"]}`
@@ -70,12 +70,12 @@ func TestStateMustBeEmptyOrReset(t *testing.T) {
 		refusal  string
 	}{
 		"a mask moves before a window":     {flow{fill(window, late)}, flow{fill(early, window)}, waits},
-		"a window changes":                 {flow{fill(window)}, flow{fill(`aggregate {"size":"1d","last":["email"]}`)}, waits},
+		"a window changes":                 {flow{fill(window)}, flow{fill(`aggregate {"size":"1d","emit":"final","last":["email"]}`)}, waits},
 		"a pipeline precedes a window":     {flow{fill(window)}, flow{pipeline("in", stages(filter))}, waits},
 		"a pipeline leaves a window":       {flow{pipeline("in", stages(filter)), fill(window)}, flow{deletion("pipeline", "in")}, waits},
 		"a step after a window changes":    {flow{fill(window), publish(late)}, flow{publish("pass")}, waits},
 		"a window is reset":                {flow{fill(window, late)}, flow{reset(fill(early, window))}, ""},
-		"a window gets more grace":         {flow{fill(window)}, flow{fill(`aggregate {"size":"1h","last":["email"],"grace":"2h"}`)}, ""},
+		"a window gets more grace":         {flow{fill(window)}, flow{fill(`aggregate {"size":"1h","emit":"final","last":["email"],"grace":"2h"}`)}, ""},
 		"a window gets a reader":           {flow{fill(window)}, flow{publish("pass")}, ""},
 		"a view of a window changes":       {flow{fill(window), view("v", "mid", stages(late))}, flow{view("v", "mid", stages("pass"))}, ""},
 		"a shadow precedes a window":       {flow{fill(window)}, flow{shadow}, ""},

@@ -43,11 +43,15 @@ func TestShapesAreWhole(t *testing.T) {
 		{Pipeline(&metadata.Pipeline{Candidate: candidate}).Candidate.CandidateSpec, nil},
 		{*View(&metadata.View{
 			Name: "v", Topic: "t", Version: 1, Stages: stages, UpdatedAt: at, Skips: []metadata.ViewSkip{{Offset: 1}},
+			HiddenRows: api.HiddenRowsOmit,
 		}), []string{"Error", "Failures", "Stats", "Warnings", "Account", "Stop"}},
 		{Derivation(&metadata.Derivation{
 			ID: 1, Name: "d", Topic: "t", Output: "o", StartFrom: "latest", Version: 1, Paused: true, Stages: stages, UpdatedAt: at,
 			IdleTimeoutMS: 1, Halted: "it loops", Inputs: []metadata.Input{{Topic: "t"}, {Topic: "u"}},
-		}), []string{"Progress", "Failures", "Stats", "Warnings", "Account", "Repartition", "SplitGroups", "PausedRecord", "DiscardedRecord", "FailingSince"}},
+		}), []string{
+			"Progress", "Failures", "Stats", "Warnings", "Account", "Repartition", "SplitGroups", "PausedRecord", "DiscardedRecord", "FailingSince",
+			"MisreadsRows", "Rebuild",
+		}},
 		{Stages(stages)[0], nil},
 	} {
 		v := reflect.ValueOf(c.shape)
