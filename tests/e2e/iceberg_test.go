@@ -128,7 +128,7 @@ schemas: [{subject: order, schema: {type: record, name: Order, fields: [{name: i
 	}
 	for problem, file := range map[string]string{
 		"needs schema other":      edited("subject: order\n", "subject: other\n"),
-		"http, kafka and iceberg": edited("iceberg: {", `http: {url: "`+url+`"}, iceberg: {`),
+		"http, kafka, iceberg and postgres": edited("iceberg: {", `http: {url: "`+url+`"}, iceberg: {`),
 		"concurrency":             edited("name: plain", "name: plain, concurrency: 4"),
 		"--allow-outbound":        edited(`endpoint: "`+url, `endpoint: "`+b.URL),
 	} {

@@ -227,8 +227,9 @@ func TestRebuildOfABadRow(t *testing.T) {
 	f := newRebuiltFlow(t, b, 1, 30)
 	must(f.c.PutDerivation(deadline(t), "shown", editionSpec(0)))(t)
 	f.settle(0)
-	bad := strconv.FormatInt(produce(t, f.c, "items", 0, "bad=not JSON"), 10)
-	f.run(1, "wasmill derive skip shown --partition 0 --offset "+bad, "derive", "rebuild", "shown")
+	number := record.PartitionForKey([]byte("bad"), rebuildPartitions) // in another partition, the broker would start a rebuild itself
+	partition, bad := fmt.Sprint(number), strconv.FormatInt(produce(t, f.c, "items", number, "bad=not JSON"), 10)
+	f.run(1, "wasmill derive skip shown --partition "+partition+" --offset "+bad, "derive", "rebuild", "shown")
 	f.run(1, "--cancel", "status")
 	f.run(1, "Rebuild      shown: waiting", "status")
 	awaitStandIns(t, b, true)
@@ -253,7 +254,7 @@ func TestRebuildOfABadRow(t *testing.T) {
 	if d := must(f.c.PutDerivation(deadline(t), "shown", editionSpec(3)))(t); d.Rebuild == nil || !d.Rebuild.Paused {
 		t.Fatalf("the rebuild has passed the bad row: %+v", d)
 	}
-	f.run(0, "", "derive", "skip", "shown", "--partition", "0", "--offset", bad)
+	f.run(0, "", "derive", "skip", "shown", "--partition", partition, "--offset", bad)
 	f.settle(3)
 	f.run(0, "", "derive", "replay", "shown", "--from", "earliest") // it remembers the skip, and writes nothing
 	f.settle(3)
