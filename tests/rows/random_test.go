@@ -19,29 +19,35 @@ var (
 	rounds = flag.Int("rows-rounds", 3, "the checkpoints of TestRandomChanges, each after one kill")
 )
 
-// TestRandomChanges changes three tables at random and kills brokers meanwhile. It checks the rows of each flow at checkpoints,
-// and every written record at the end.
 func TestRandomChanges(t *testing.T) {
-	for _, size := range []struct{ brokers, partitions int }{{1, 1}, {1, 3}, {3, 2}} {
-		t.Run(fmt.Sprintf("%d brokers, %d partitions", size.brokers, size.partitions), func(t *testing.T) {
-			if size.brokers > 1 && testing.Short() {
-				t.Skip("it starts a cluster")
-			}
-			t.Parallel()
-			s := newSite(t, size.brokers, "filter", "route", "rekey", "split", "lookup", "aggregate", "compute")
-			w := &workload{site: s, Rand: rand.New(rand.NewPCG(*seed, uint64(size.partitions)))}
-			w.setUp(int32(size.partitions))
-			for range *rounds {
-				for kill, step := w.IntN(10), 0; step < 12; step++ {
-					if w.change(); step == kill {
-						s.crash(w.IntN(size.brokers))
-					}
-				}
-				w.checkRows()
-			}
-			w.checkHistories()
-		})
+	for _, partitions := range []int32{1, 3} {
+		t.Run(fmt.Sprintf("%d partitions", partitions), func(t *testing.T) { testRandomChanges(t, 1, partitions) })
 	}
+}
+
+func TestRandomChangesInACluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts a cluster")
+	}
+	testRandomChanges(t, 3, 2)
+}
+
+// testRandomChanges changes three tables at random and kills brokers meanwhile. It checks the rows of each flow at checkpoints,
+// and every written record at the end.
+func testRandomChanges(t *testing.T, brokers int, partitions int32) {
+	t.Parallel()
+	s := newSite(t, brokers, "filter", "route", "rekey", "split", "lookup", "aggregate", "compute")
+	w := &workload{site: s, Rand: rand.New(rand.NewPCG(*seed, uint64(partitions)))}
+	w.setUp(partitions)
+	for range *rounds {
+		for kill, step := w.IntN(10), 0; step < 12; step++ {
+			if w.change(); step == kill {
+				s.crash(w.IntN(brokers))
+			}
+		}
+		w.checkRows()
+	}
+	w.checkHistories()
 }
 
 type workload struct {
