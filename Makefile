@@ -307,7 +307,7 @@ CI_RACED := ./raftstore/group ./raftstore/peer ./raftstore/transport ./core/stor
 	./core/server/kafkaapi/internal/share ./core/consume/queues ./sdk/client/go
 
 # The longest packages are named first, so that they start first. deploy-test runs tests/deploy.
-ci-test: PACKAGES = ./tests/e2e ./tests/crash $(filter-out %/tests/deploy,$(shell $(GO) list ./...))
+ci-test: PACKAGES = ./tests/e2e ./tests/crash ./tests/rows $(filter-out %/tests/deploy,$(shell $(GO) list ./...))
 ci-test: TESTFLAGS = -short=false -count=1 -skip '$(CI_LOOPS)|$(CI_BUILDS)|$(CI_LARGE)|^TestNginx'
 ci-test: RUNTESTS = $(GOTESTSUM) --format standard-quiet --hide-summary skipped --jsonfile $(BIN)/test/events.json --
 ci-test: $(GOTESTSUM) test
