@@ -48,7 +48,11 @@ function Actions({ connector }: { connector: Connector }) {
         needs={["delete", kind, name]}
         dialog={(close) => (
           <ConfirmDialog title={`Delete ${kind}`} action="Delete" name={name} onSubmit={remove} onClose={close}>
-            <p>{connector.kind === "sink" && (connector.spec?.iceberg || connector.spec?.postgres) ? tableLoss : losses[kind]}</p>
+            <p>
+              {connector.kind === "sink" && (connector.spec?.iceberg || connector.spec?.postgres)
+                ? tableLoss
+                : losses[kind]}
+            </p>
           </ConfirmDialog>
         )}
       >
