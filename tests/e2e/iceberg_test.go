@@ -127,10 +127,10 @@ schemas: [{subject: order, schema: {type: record, name: Order, fields: [{name: i
 		wantText(t, cliFailure(t, b, "diff", "-f", edited(secret, "other")), "needs secret other")
 	}
 	for problem, file := range map[string]string{
-		"needs schema other":      edited("subject: order\n", "subject: other\n"),
+		"needs schema other":                edited("subject: order\n", "subject: other\n"),
 		"http, kafka, iceberg and postgres": edited("iceberg: {", `http: {url: "`+url+`"}, iceberg: {`),
-		"concurrency":             edited("name: plain", "name: plain, concurrency: 4"),
-		"--allow-outbound":        edited(`endpoint: "`+url, `endpoint: "`+b.URL),
+		"concurrency":                       edited("name: plain", "name: plain, concurrency: 4"),
+		"--allow-outbound":                  edited(`endpoint: "`+url, `endpoint: "`+b.URL),
 	} {
 		wantText(t, cliFailure(t, b, "diff", "-f", file), problem)
 	}
