@@ -51,7 +51,8 @@ type Rebuild struct {
 	StartFrom string `json:"start_from"`
 	// Frozen means that the old version rests in every phase, because a deployment has changed the flow around it.
 	Frozen bool `json:"frozen,omitempty"`
-	// Mixed permits outputs that have other writers, and Lossy a copy that misses records of a source.
+	// Mixed permits outputs that have other writers. Lossy permits a copy that misses records of a source, and the removal of
+	// rows that producers have written to an output.
 	Mixed bool `json:"mixed,omitempty"`
 	Lossy bool `json:"lossy,omitempty"`
 }

@@ -293,6 +293,36 @@ func TestRebuildRefusesWhatItCannotDoRight(t *testing.T) {
 	f.run(0, "", "derive", "rebuild", "shown", "--allow-data-loss", "--no-wait")
 }
 
+func TestRebuildRemovesTheRowsOfProducersOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{})
+	f := newRebuiltFlow(t, b, 1, 30)
+	must(f.c.PutDerivation(deadline(t), "shown", editionSpec(0)))(t)
+	f.settle(0)
+	produce(t, f.c, "shown", record.PartitionForKey([]byte("1002"), rebuildPartitions), `1002={"id":1002}`)
+	b.Stop(t)
+	b = b.Restart(t)
+	f.url, f.c = b.URL, b.Client(t)
+	before := f.replay(0)
+	if d := must(f.c.PutDerivation(deadline(t), "shown", editionSpec(1)))(t); d.Rebuild == nil || !d.Rebuild.Paused {
+		t.Fatalf("the rebuild has not paused: %+v", d)
+	}
+	f.run(1, "--allow-data-loss) to remove them", "derive", "rebuild", "shown")
+	if !maps.Equal(f.replay(0), before) {
+		t.Fatal("the paused rebuild has changed the output")
+	}
+	f.run(0, "", "derive", "rebuild", "shown", "--allow-mixed")
+	if _, kept := f.replay(1)[1002]; !kept {
+		t.Fatal("the row of the producer was removed")
+	}
+	f.run(0, "", "derive", "rebuild", "shown", "--allow-data-loss")
+	f.settle(1)
+	for edition := 2; edition <= 3; edition++ { // the remaining rows are the derivation's own
+		must(f.c.PutDerivation(deadline(t), "shown", editionSpec(edition)))(t)
+		f.settle(edition)
+	}
+}
+
 // The output's pipeline masks a field, so its rows differ from those of the derivation although nothing has changed.
 func TestRebuildComparesRowsAfterTheWritePipeline(t *testing.T) {
 	t.Parallel()

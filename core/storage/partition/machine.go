@@ -119,6 +119,9 @@ func (m *machine) Restore(r io.Reader, committed int64) error {
 func (m *machine) position(origin string) (Position, bool) {
 	m.stateMu.RLock()
 	defer m.stateMu.RUnlock()
+	if origin == OthersOrigin {
+		return OffsetPosition(origin, m.state.othersEnd), true
+	}
 	saved, ok := m.state.positions[origin]
 	return saved, ok
 }

@@ -38,6 +38,8 @@ const maxPlansBytes = 64 << 20
 type state struct {
 	next     int64 // offset after the last applied record: the high watermark
 	logStart int64 // offsets below it are deleted
+	// othersEnd is the position of OthersOrigin. A snapshot of an earlier release makes it greater on some replicas.
+	othersEnd int64
 	entryClock
 	transactions
 	producers map[int64]*producer
@@ -62,11 +64,11 @@ func (s *state) apply(data, ext []byte, appendedAt time.Time) error {
 	if err != nil {
 		return err
 	}
-	if err := s.applyBatches(data); err != nil {
+	if err := s.applyBatches(data, slices.ContainsFunc(meta.positions, Position.feeds)); err != nil {
 		return fmt.Errorf("entry after offset %d: %w", s.next, err)
 	}
 	for _, p := range meta.positions {
-		s.positions[p.Origin] = p
+		s.applyPosition(p)
 	}
 	for _, origin := range meta.ended {
 		delete(s.positions, origin)
@@ -86,7 +88,7 @@ func (s *state) apply(data, ext []byte, appendedAt time.Time) error {
 	return nil
 }
 
-func (s *state) applyBatches(data []byte) error {
+func (s *state) applyBatches(data []byte, derived bool) error {
 	for entry := s.next; len(data) > 0; {
 		b, rest, err := record.Split(data)
 		if err == nil && b.IsTransactional() {
@@ -98,7 +100,9 @@ func (s *state) applyBatches(data []byte) error {
 		if b.HasSequence() || b.ContinuesProducer() {
 			s.applyProducer(b)
 		}
-		s.next, data = b.NextOffset(), rest
+		if s.next, data = b.NextOffset(), rest; !derived && !b.IsControl() {
+			s.othersEnd = s.next
+		}
 	}
 	return nil
 }

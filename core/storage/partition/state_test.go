@@ -65,7 +65,9 @@ func TestStateGolden(t *testing.T) {
 		"01000000" + "01000000" + "0300000000000000" + "0300" + "434445" + // the last is its plan
 		"02000000" + "0000000000000000" + "0c00" + "01" + "0000" + "0700000000000000" + "64" + "0200" + "4142" +
 		"0000000000000000" + "1900" + "01" + "0000" + "2c00000000000000" + "64657269766174696f6e2f312f30" + "0000"
-	wantStored(t, golden, exampleState(t))
+	want := exampleState(t)
+	want.othersEnd = want.next // that version did not know it
+	wantStored(t, golden, want)
 }
 
 func wantStored(t *testing.T, golden string, want *state) {

@@ -48,10 +48,11 @@ func (s *state) encode() []byte {
 	for _, id := range ids {
 		b = appendProducer(b, id, s.producers[id])
 	}
-	origins := slices.Sorted(maps.Keys(s.positions))
+	positions := s.storedPositions()
+	origins := slices.Sorted(maps.Keys(positions))
 	b = le.AppendUint32(b, uint32(len(origins)))
 	for _, o := range origins {
-		p := s.positions[o]
+		p := positions[o]
 		b = le.AppendUint64(b, 0)
 		b = le.AppendUint16(b, uint16(positionFixed+len(o)))
 		b = appendPosition(b, p)
@@ -241,6 +242,7 @@ func decodeState(b []byte) (*state, error) {
 			return nil, err
 		}
 	}
+	s.restoreOthers()
 	if r.version >= stateTransactional {
 		s.decodeTransactions(r)
 	}

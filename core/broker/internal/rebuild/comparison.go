@@ -23,6 +23,9 @@ const (
 	rebuilt             // its stand-in
 )
 
+// foreignMark replaces the headers of a stored row that a producer may have written.
+var foreignMark = []record.RecordHeader{{Key: []byte("foreign")}}
+
 // pageBytes bounds the entries that are collected for one write to the store, and those that one call of changes reads.
 const pageBytes = 2 << 20
 
@@ -44,6 +47,8 @@ type comparison struct {
 	lettersOf string
 	// keepsOthers keeps the stored rows of which the stand-in has no record, because they may belong to other writers.
 	keepsOthers bool
+	// spared means that changes has kept a row only because a producer may have written it.
+	spared bool
 
 	batch      *statestore.Batch
 	pending    int // bytes in batch
@@ -57,8 +62,8 @@ func newComparison(store *statestore.Copy) *comparison {
 	return &comparison{store: store, batch: store.NewBatch(), decoder: record.NewDecoder(record.Limits{})}
 }
 
-// add takes the next record of a partition.
-func (c *comparison) add(ctx context.Context, to side, number int32, r record.Record) (err error) {
+// add takes the next record of a partition. foreign marks a stored row that a producer may have written.
+func (c *comparison) add(ctx context.Context, to side, number int32, r record.Record, foreign bool) (err error) {
 	identity, serial := r.Key, uint64(0)
 	if c.lettersOf != "" {
 		c.serial++
@@ -70,7 +75,9 @@ func (c *comparison) add(ctx context.Context, to side, number int32, r record.Re
 	c.key = append(binary.BigEndian.AppendUint32(append(c.key[:0], firstEntry...), uint32(len(identity))), identity...)
 	c.key = binary.BigEndian.AppendUint64(append(binary.BigEndian.AppendUint32(c.key, uint32(number)), byte(to)), serial)
 	if to == stored {
-		r.Value, r.Headers = digest(&r), nil
+		if r.Value, r.Headers = digest(&r), nil; foreign {
+			r.Headers = foreignMark
+		}
 	}
 	c.builder.Reset(record.BuilderOptions{})
 	c.builder.Append(r)
@@ -176,8 +183,11 @@ func (c *comparison) compare(group []entry, now time.Time, emit func(int32, *rec
 		case e.Value == nil:
 		case e.side == rebuilt:
 			write = !has(stored, func(old entry) bool { return rowHere(old) && bytes.Equal(old.Value, digest(&e.Record)) })
-		case !has(rebuilt, rowHere):
-			write, e.Record = !c.keepsOthers || has(rebuilt, anywhere), tombstone(e.Key, group, now)
+		case has(rebuilt, rowHere):
+		case has(rebuilt, anywhere) || !c.keepsOthers && len(e.Headers) == 0:
+			write, e.Record = true, tombstone(e.Key, group, now)
+		case !c.keepsOthers:
+			c.spared = true
 		}
 		if write {
 			if err := emit(e.number, &e.Record); err != nil {

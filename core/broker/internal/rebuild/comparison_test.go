@@ -41,7 +41,7 @@ func TestChangesMakeTheOutputEqualToItsStandIn(t *testing.T) {
 		if n := random.IntN(4); n > 0 {
 			r.Value = []byte(strings.Repeat("x", (n-1)*4000))
 		}
-		if err := c.add(t.Context(), to, number, r); err != nil {
+		if err := c.add(t.Context(), to, number, r, false); err != nil {
 			t.Fatal(err)
 		}
 		apply(to, number, &r)

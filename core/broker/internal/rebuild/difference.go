@@ -33,11 +33,15 @@ type difference struct {
 	origin    string
 	fence     partition.Fence
 	positions []int64 // by partition of the output; they count the appends, so that a repeated one writes nothing
+
+	// In each partition of the output, only derivations have written the records from others up to before.
+	others, before []int64
+	lossy          bool // the rows of producers are removed like any others
 }
 
-func (r *run) newDifference(of *metadata.Derivation, s metadata.StandIn) (*difference, error) {
-	image := r.Meta.Image()
-	d := &difference{run: r, output: image.Topic(s.Topic), standIn: image.Topic(s.Name)}
+func (r *run) newDifference(b *metadata.Rebuild, s metadata.StandIn) (*difference, error) {
+	image, of := r.Meta.Image(), b.Copy
+	d := &difference{run: r, output: image.Topic(s.Topic), standIn: image.Topic(s.Name), lossy: b.Lossy && !b.Mixed}
 	if d.output == nil || d.standIn == nil {
 		return nil, errSuperseded
 	}
@@ -68,17 +72,15 @@ func (d *difference) close() {
 }
 
 // load reads both topics.
-func (d *difference) load(ctx context.Context) error {
-	for number := range d.output.Partitions {
-		to, err := d.destination(number)
-		if err != nil {
-			return err
-		}
-		at, _, err := to.Claim(ctx, d.fence, d.origin)
-		if err != nil {
-			return err
-		}
-		d.positions = append(d.positions, at.Next)
+func (d *difference) load(ctx context.Context) (err error) {
+	if d.positions, err = d.claim(ctx, d.origin); err != nil {
+		return err
+	}
+	if d.before, err = d.ends(ctx, d.output, true); err != nil {
+		return err
+	}
+	if d.others, err = d.claim(ctx, partition.OthersOrigin); err != nil {
+		return err
 	}
 	if err := d.read(ctx, d.output, func(p piece) error { return d.add(ctx, stored, p) }); err != nil {
 		return err
@@ -87,6 +89,51 @@ func (d *difference) load(ctx context.Context) error {
 		return err
 	}
 	return d.rows.flush(ctx)
+}
+
+// claim returns the positions of an origin in the partitions of the output.
+func (d *difference) claim(ctx context.Context, origin string) (all []int64, _ error) {
+	for number := range d.output.Partitions {
+		to, err := d.destination(number)
+		if err != nil {
+			return nil, err
+		}
+		at, _, err := to.Claim(ctx, d.fence, origin)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, at.Next)
+	}
+	return all, nil
+}
+
+// checkOthers refuses a difference that spares a row, which either belongs to a producer or is an outdated result.
+func (d *difference) checkOthers() (err error) {
+	for from := firstEntry; from != "" && err == nil && !d.rows.spared && slices.Max(d.others) > 0; {
+		from, err = d.rows.changes(from, time.Time{}, func(int32, *record.Record) error { return nil })
+	}
+	if !d.rows.spared {
+		return err
+	}
+	return refusal{fmt.Errorf("topic %s has rows that are not among the new results, and that a producer may have written; start the "+
+		"rebuild again, with allow_mixed (--allow-mixed) to keep them or with allow_data_loss (--allow-data-loss) to remove them", d.output.Name)}
+}
+
+// adopt declares the rows of the output to be the derivation's own, unless others were kept.
+func (d *difference) adopt(ctx context.Context) error {
+	if d.rows.keepsOthers || d.rows.spared || d.rows.lettersOf != "" {
+		return nil
+	}
+	for number, end := range d.others {
+		to, err := d.destination(int32(number))
+		if err == nil && end > 0 {
+			_, err = to.Append(ctx, partition.Append{Positions: []partition.Position{partition.OffsetPosition(partition.OthersOrigin, end)}, Fence: d.fence})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (d *difference) destination(number int32) (*produce.Destination, error) {
@@ -153,7 +200,10 @@ func (d *difference) eachRecord(ctx context.Context, p piece, visit func(*record
 }
 
 func (d *difference) add(ctx context.Context, to side, p piece) error {
-	return d.eachRecord(ctx, p, func(r *record.Record) error { return d.rows.add(ctx, to, p.number, *r) })
+	return d.eachRecord(ctx, p, func(r *record.Record) error {
+		offset := p.batch.BaseOffset() + int64(r.OffsetDelta)
+		return d.rows.add(ctx, to, p.number, *r, to == stored && !d.lossy && (offset < d.others[p.number] || offset >= d.before[p.number]))
+	})
 }
 
 // admit adds records of the stand-in as the output would store them, after its write pipeline.
@@ -199,6 +249,9 @@ func (d *difference) write(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+	}
+	if err := d.adopt(ctx); err != nil {
+		return err
 	}
 	return d.sync(ctx, d.output)
 }

@@ -340,13 +340,18 @@ func (r *run) publish(ctx context.Context) error {
 	}
 	var differences []*difference
 	for _, s := range b.Copy.StandIns {
-		d, err := r.newDifference(b.Copy, s)
+		d, err := r.newDifference(b, s)
 		if err != nil {
 			return err
 		}
 		defer d.close()
 		if err := d.load(ctx); err != nil {
 			return fmt.Errorf("compare topic %s with the new results: %w", s.Topic, err)
+		}
+		if b.Phase != metadata.RebuildWriting && !b.Mixed {
+			if err := d.checkOthers(); err != nil {
+				return err
+			}
 		}
 		differences = append(differences, d)
 	}
