@@ -61,8 +61,8 @@ func (s step) withDefaultGrace(config json.RawMessage) json.RawMessage {
 
 // withSetting adds a setting to a compact configuration. Encoding the others again would escape characters that a plugin compares
 // as text.
-func withSetting(config json.RawMessage, name, value string) json.RawMessage {
-	added, _ := json.Marshal(map[string]string{name: value})
+func withSetting(config json.RawMessage, name string, value any) json.RawMessage {
+	added, _ := json.Marshal(map[string]any{name: value})
 	switch members, isObject := bytes.CutPrefix(config, []byte("{")); {
 	case len(config) == 0 || string(members) == "}":
 		return added

@@ -1,7 +1,6 @@
 package transform
 
 import (
-	"bytes"
 	"context"
 	"slices"
 
@@ -28,13 +27,7 @@ func configureRowTotals(spec Spec, index int, s *pipeline.StageSpec) error {
 		return errcode.New(errcode.InvalidPipeline, "%s: stage %d: a total of rows cannot pass on a row that it fails on; "+
 			"choose another on_error than skip", spec.Name, index).With("stage", index)
 	}
-	// Encoding the settings again would escape characters that the plugin compares as text.
-	members := bytes.TrimPrefix(s.Config, []byte("{"))
-	if len(members) <= len("}") {
-		s.Config = []byte(`{"rows":true}`)
-	} else {
-		s.Config = append([]byte(`{"rows":true,`), members...)
-	}
+	s.Config = withSetting(s.Config, "rows", true)
 	return nil
 }
 
