@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -93,6 +94,26 @@ func TestAggregateIsExactAcrossPartitions(t *testing.T) {
 }
 
 // The windows close together. Their results exceed what one run may produce once split has made a record of each entry.
+func TestTotalWithoutAGroupIsOneRowOfATable(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{})
+	c := b.Client(t)
+	topic(t, c, "payments", 3)
+	harness.CreateTopic(t, c, client.TopicSpec{Name: "revenue", Partitions: 3, Config: map[string]string{"cleanup.policy": "compact"}})
+	for number, value := range []string{`k={"country":"de"}`, `k={}`, `k={"country":null}`} {
+		produce(t, c, "payments", int32(number), value)
+	}
+	cliOutput(t, b, "derive", "create", "revenue", "--topic", "payments", "--output", "revenue", "--stage", `aggregate,config={"by":"value.country"}`)
+	aggregateInto(t, b, "revenue", "groups", `aggregate,config={"by":"value.none","fields":["count"]}`)
+	harness.Eventually(t, patience, func(context.Context) error {
+		all := values(rows(t, c, "groups", 0))
+		if len(all) == 0 || !strings.HasPrefix(all[len(all)-1], `{"count":2,"fields":{"count":{"count":2,"sum":3,`) {
+			return fmt.Errorf("the totals of the table are %q", all)
+		}
+		return nil
+	})
+}
+
 func TestSplitGetsAllResultsOfManyWindows(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow; make test-full runs it")

@@ -50,7 +50,20 @@ func (o topicOutput) prepare(ctx context.Context, s *segment, result *pipeline.R
 
 func (topicOutput) add(s *segment, _ *pipeline.Result, own []pipeline.Emitted, _ bool) (int, error) {
 	e := &own[0]
-	return 1, s.Outputs.AddRef(s.Output.Name, s.task.input.partitionFor(s, e), e.Record, int(s.offsetOf(e.Source)))
+	return 1, s.addResult(s.Output.Name, s.task.input.partitionFor(s, e), e)
+}
+
+// addResult adds a result for a topic of the user. In a table, the total of the group without a name has the empty key, because
+// a record without a key would not replace the earlier total.
+func (s *segment) addResult(topic string, number int32, e *pipeline.Emitted) error {
+	r := e.Record
+	if r.Key == nil && s.pipeline.Partitioning().Aggregates {
+		if to := s.task.Image().Topic(topic); to != nil && to.Compacted() {
+			r = new(*r)
+			r.Key = []byte{}
+		}
+	}
+	return s.Outputs.AddRef(topic, number, r, int(s.offsetOf(e.Source)))
 }
 
 // shuffleOutput sends each result to the partition of its group, and wraps its key in a shuffle.Envelope.

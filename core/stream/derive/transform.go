@@ -194,7 +194,7 @@ func (s *segment) take(result *pipeline.Result, behind int64) (next int64, err e
 			own = own[added:]
 		} else {
 			if e := &routed[0]; first <= e.Source && e.Source < end {
-				err = s.Outputs.AddRef(e.Topic, e.Partition, e.Record, int(s.offsetOf(e.Source)))
+				err = s.addResult(e.Topic, e.Partition, e)
 			}
 			routed = routed[1:]
 		}

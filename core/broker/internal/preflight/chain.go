@@ -131,6 +131,7 @@ func (k *check) runChain(ctx context.Context, spec transform.Spec, input []batch
 		s := k.newStage(ctx, trial, k.formatOf(ctx, recordsOf(input), expected))
 		s.afterSplit = split
 		s.afterJoin = slices.ContainsFunc(stages, func(earlier *stage) bool { return earlier.traits.Is(builtin.Joins) })
+		s.totals = s.traits.Is(builtin.Aggregates) || i > 0 && stages[i-1].totals
 		if k.observes {
 			s.fields = observe(recordsOf(input))
 		}

@@ -144,7 +144,7 @@ func (s *stage) checkCompaction(ctx context.Context, d *destination) {
 	if config, _ := s.check.config(ctx, d.topic); !isCompacted(config) {
 		return
 	}
-	if d.keyless {
+	if d.keyless && !s.totals {
 		s.findings.add("topic %q is compacted, but outputs have no key; set one with the rekey plugin, or use cleanup.policy=delete", d.topic)
 	}
 	if d.sharedKey {

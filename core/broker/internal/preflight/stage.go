@@ -18,6 +18,7 @@ type stage struct {
 	traits     *builtin.Traits
 	input      format
 	afterJoin  bool
+	totals     bool // its outputs are totals, which get a key in a compacted topic
 	afterSplit bool // its input has several records with the key of one source record
 
 	// What the runs have shown.
