@@ -9,6 +9,10 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 )
 
+// compileWait is added to the timeout of an upload. The broker answers when it has compiled the module, which it does at a low
+// priority, so a large module can take minutes on a busy machine.
+const compileWait = 5 * time.Minute
+
 // PutModule uploads a module. The same bytes again are no new version.
 func (c *Client) PutModule(ctx context.Context, name string, wasm []byte) (*Module, error) {
 	return c.putModule(ctx, name, wasm, typeWasm)
@@ -21,7 +25,7 @@ func (c *Client) PutScript(ctx context.Context, name string, script []byte) (*Mo
 
 func (c *Client) putModule(ctx context.Context, name string, body []byte, contentType string) (*Module, error) {
 	r := put("push module "+name, "/v1/modules/"+seg(name))
-	r.body, r.contentType = body, contentType
+	r.body, r.contentType, r.wait = body, contentType, compileWait
 	out := new(Module)
 	if err := c.doJSON(ctx, r, nil, out); err != nil {
 		return nil, err

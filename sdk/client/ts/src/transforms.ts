@@ -11,6 +11,9 @@ export interface Precondition {
   ifVersion?: number;
 }
 
+/** Added to the timeout of an upload, which the broker answers when it has compiled the module. */
+const compileWait = 300_000;
+
 function modulePath(name: string, version?: number): string {
   return `/v1/modules/${encodeURIComponent(name)}${version === undefined ? "" : `?version=${version}`}`;
 }
@@ -40,7 +43,8 @@ export class Transforms {
     }
     const body = typeof code === "string" ? code : new Uint8Array(code);
     const headers = { "Content-Type": contentTypes[language] };
-    return this.transport.call(modulePath(name), { method: "PUT", body, headers, expect: "version" });
+    const call = { method: "PUT", body, headers, expect: "version", wait: compileWait };
+    return this.transport.call(modulePath(name), call);
   }
 
   /** Describes the latest version of each module. */

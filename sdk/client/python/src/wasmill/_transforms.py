@@ -7,6 +7,8 @@ from ._connectors import Json, JsonList
 from ._transport import NO_CONTENT, Transport, segment
 
 _CONTENT_TYPES = {"wasm": "application/wasm", "javascript": "text/javascript", "python": "text/x-python"}
+# Seconds added to the timeout of an upload, which the broker answers when it has compiled the module.
+_COMPILE_WAIT = 300
 
 
 def _module_path(name: str, version: int | None = None) -> str:
@@ -37,7 +39,7 @@ class AsyncTransforms:
         if language == "wasm" and isinstance(code, str):
             raise TypeError("code must be the bytes of a module; for a script, set language")
         data = code.encode() if isinstance(code, str) else code
-        options = {"data": data, "content_type": _CONTENT_TYPES[language], "expect": "version"}
+        options = {"data": data, "content_type": _CONTENT_TYPES[language], "expect": "version", "wait": _COMPILE_WAIT}
         return dict(await self._transport.call("PUT", _module_path(name), **options))
 
     async def modules(self) -> JsonList:
