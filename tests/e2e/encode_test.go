@@ -186,7 +186,11 @@ func TestEncodingNeedsPermissionForTheSubject(t *testing.T) {
 		_, dryRun := app.DryRunModule(ctx, "filter", 0, client.DryRun{
 			Topic: name, Config: config, Encode: "destination", Records: []client.JSONRecord{{ValueB64: []byte(`{"id":1}`)}},
 		})
-		for _, err := range []error{view, dryRun} {
+		_, derived := app.DryRunModule(ctx, "filter", 0, client.DryRun{
+			Place: "derivation", Topic: "own", Output: name, Config: config, Encode: "destination",
+			Records: []client.JSONRecord{{ValueB64: []byte(`{"id":1}`)}},
+		})
+		for _, err := range []error{view, dryRun, derived} {
 			if allowed && err != nil || !allowed && !client.IsCode(err, errcode.TopicAuthorizationFailed) {
 				t.Errorf("%s: %v", name, err)
 			}

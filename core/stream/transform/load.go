@@ -41,6 +41,7 @@ type Spec struct {
 	Skips     []metadata.ViewSkip // of a view
 	AllWrites bool                // as in metadata.Pipeline
 	Pinned    bool                // the stages have passed Loader.PinSchemas
+	MayKeep   bool                // Loader.Try gives the windows a DefaultKeep if the output is a table
 	// Shuffle loads only the head of a repartitioned derivation, or with Tail only its tail.
 	Shuffle *metadata.Shuffle
 	Tail    bool
@@ -124,7 +125,11 @@ func (l *Loader) Try(ctx context.Context, spec Spec) (*Pipeline, error) {
 		return nil, err
 	}
 	if spec.Place == abi.PlaceDerivation { // a dry run must find the same records late
-		if err := l.FillTimeDefaults(ctx, spec.Topic, "", spec.Stages, ""); err != nil {
+		table := ""
+		if spec.MayKeep {
+			table = spec.Output
+		}
+		if err := l.FillTimeDefaults(ctx, spec.Topic, table, spec.Stages, ""); err != nil {
 			return nil, err
 		}
 	}

@@ -64,15 +64,9 @@ func (svc *Modules) OpenTrial(ctx context.Context, spec TrialSpec) (*Trial, erro
 }
 
 func (svc *Modules) openTrial(ctx context.Context, loader *transform.Loader, spec TrialSpec, authorized bool) (*Trial, error) {
-	stages := []metadata.Stage{spec.Stage}
-	if spec.Place == abi.PlaceDerivation && spec.Last && !spec.Rows { // a table gets windows as rows
-		if err := loader.FillTimeDefaults(ctx, spec.Topic, spec.Output, stages, ""); err != nil {
-			return nil, err
-		}
-	}
 	p, err := loader.Try(ctx, transform.Spec{
-		Name: spec.Name, Place: spec.Place, Topic: spec.Topic, Output: spec.Output, Trial: true, Stages: stages,
-		Authorized: authorized, Pinned: authorized, Inputs: spec.Inputs, Rows: spec.Rows,
+		Name: spec.Name, Place: spec.Place, Topic: spec.Topic, Output: spec.Output, Trial: true, Stages: []metadata.Stage{spec.Stage},
+		Authorized: authorized, Pinned: authorized, Inputs: spec.Inputs, Rows: spec.Rows, MayKeep: spec.Last && !spec.Rows,
 	})
 	if err != nil {
 		return nil, err
