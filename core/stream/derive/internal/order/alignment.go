@@ -16,10 +16,17 @@ import (
 // alignment keeps the tasks of a derivation's heads close together in event time. The tail's state holds every record from
 // the watermark on, so a partition that ran ahead would be stored whole.
 type alignment struct {
-	read  int   // bytes since the last check
-	goal  int64 // the task's event time at the last check
-	first int64 // the first goal that was known, or 0
-	seen  map[inputID]sighting
+	gate      *Gate
+	checkedAt int64 // Gate.readBytes at the last check
+	goal      int64 // the task's event time at the last check
+	first     int64 // the first goal that was known, or 0
+	seen      map[inputID]sighting
+	observed  alignmentSnapshot
+}
+
+func alignmentRule(g *Gate) rule {
+	a := &alignment{gate: g, goal: streamtime.Unknown, seen: map[inputID]sighting{}}
+	return rule{applies: a.applies, observe: a.observe, limit: a.limit, poll: pollInputs, after: a.after}
 }
 
 // inputID is one partition of one input.
@@ -49,16 +56,15 @@ type input struct {
 	still time.Duration // for how long its task has been seen at its offset
 }
 
-// alignmentLimit applies after each step.SegmentBytes of the source. The task waits until the others with a backlog, there or
+// limit applies after each step.SegmentBytes of the source. The task waits until the others with a backlog, there or
 // upstream, have reached the time that it had at its previous check. It does not wait for a task that stands still with a
 // backlog, which may be waiting for this one.
 //
 // The head of a join also waits for anything else that holds the watermark far back, such as a quiet partition.
-func alignmentLimit(s snapshot) limit {
-	a := s.alignment
-	if _, holder, held := a.firstHolder(); held && holder != "" {
+func (a *alignment) limit(s snapshot) limit {
+	if _, holder, held := a.observed.firstHolder(); held && holder != "" {
 		return s.wait(fmt.Sprintf("waiting for %s, which is far behind in event time; a later record there or an idle timeout ends the wait", holder))
-	} else if held || slices.ContainsFunc(a.inputs, a.catchesUp) {
+	} else if held || slices.ContainsFunc(a.observed.inputs, a.observed.catchesUp) {
 		return s.wait("")
 	}
 	return noLimit
@@ -88,24 +94,22 @@ func aligns(p *step.Partition) bool {
 	return len(p.Meta.Inputs) > 0 && by.Shuffles() && by.UsesTime
 }
 
-// NoteRead counts the bytes of a fetch that the task derives.
-func (g *Gate) NoteRead(bytes int) { g.alignment.read += bytes }
-
-// mustAlign also accepts the head of one input, if its windows cannot close before the slowest partition has caught up. In a
+// applies also accepts the head of one input, if its windows cannot close before the slowest partition has caught up. In a
 // source that derivations fill, only a task that has read ahead knows its time.
-func (g *Gate) mustAlign(ctx context.Context) bool {
-	if g.alignment.read < step.SegmentBytes {
+func (a *alignment) applies(ctx context.Context) bool {
+	g := a.gate
+	if g.readBytes-a.checkedAt < step.SegmentBytes {
 		return false
 	}
 	by := g.Pipeline.Partitioning()
 	return aligns(&g.Partition) || by.Shuffles() && by.OnlyClosedWindows && (g.Bound() > 0 || !g.time.Writers(ctx).Fed)
 }
 
-func (g *Gate) observeInputs(ctx context.Context, s *snapshot) error {
-	a := &g.alignment
+func (a *alignment) observe(ctx context.Context, _ *snapshot) error {
+	g := a.gate
 	reached := streamtime.Report{Lane: g.time.Reached(), Bound: g.Bound()}.HeadTime()
 	a.goal = min(a.goal, reached) // reading ahead may have found older records
-	s.alignment = alignmentSnapshot{reached: reached, goal: a.goal, floor: g.watermarkFloor(), inputs: s.alignment.inputs[:0]}
+	a.observed = alignmentSnapshot{reached: reached, goal: a.goal, floor: a.watermarkFloor(), inputs: a.observed.inputs[:0]}
 	if a.goal == streamtime.Unknown {
 		return nil
 	}
@@ -114,7 +118,7 @@ func (g *Gate) observeInputs(ctx context.Context, s *snapshot) error {
 		heads = append(heads, head.ID)
 	}
 	inputs := g.time.Tracker().Inputs(ctx, heads)
-	a.addInputs(&s.alignment, inputs, inputID{g.Meta.ID, g.Number}, time.Now())
+	a.addInputs(&a.observed, inputs, inputID{g.Meta.ID, g.Number}, time.Now())
 	return nil
 }
 
@@ -137,8 +141,9 @@ func (a *alignment) addInputs(s *alignmentSnapshot, inputs []streamtime.Input, o
 
 // watermarkFloor returns alignmentSnapshot.floor. The lead includes the idle timeout, and counts from the task's beginning at
 // the earliest, so that a quiet partition does not delay the pairs of live inputs.
-func (g *Gate) watermarkFloor() int64 {
-	a, timeout := &g.alignment, eventtime.IdleTimeout(g.Meta)
+func (a *alignment) watermarkFloor() int64 {
+	g := a.gate
+	timeout := eventtime.IdleTimeout(g.Meta)
 	if timeout == streamtime.Forever {
 		timeout = eventtime.DefaultIdleTimeout
 	}
@@ -159,13 +164,12 @@ func pollInputs(s snapshot) backoff.Backoff {
 	return backoff.New(time.Millisecond, longest)
 }
 
-func (g *Gate) afterAlignment(_ context.Context, s snapshot, passed bool) error {
+func (a *alignment) after(_ context.Context, _ snapshot, passed bool) error {
 	if !passed {
 		return nil
 	}
-	a := &g.alignment
-	a.read, a.goal = 0, s.alignment.reached
-	if a.goal > g.time.Graph().Present() { // the others would never get there
+	a.checkedAt, a.goal = a.gate.readBytes, a.observed.reached
+	if a.goal > a.gate.time.Graph().Present() { // the others would never get there
 		a.goal = streamtime.Unknown
 	}
 	a.first = cmp.Or(a.first, max(a.goal, 0))

@@ -21,24 +21,27 @@ const (
 
 // backpressure keeps a task of a head from running far ahead of the tail.
 type backpressure struct {
-	limit          int64 // in bytes
-	records, bytes int64 // written since there last was room
-	goal           int64 // see tailSnapshot
-}
+	gate     *Gate
+	maxBytes int64
+	passedAt volume // Gate.shuffled when there last was room
 
-// tailSnapshot counts records, summed over the partitions of the shuffle topic.
-type tailSnapshot struct {
+	// These count records, summed over the partitions of the shuffle topic.
 	room int64 // that may be pending
 	goal int64 // the end of the topic when the wait began
 }
 
-// backpressureLimit waits until the shuffle topic has room. It also ends the wait once the tail has read as many records as
+func backpressureRule(g *Gate) rule {
+	b := &backpressure{gate: g, maxBytes: shuffleLimit(&g.Partition, g.shuffleBytes), goal: math.MaxInt64}
+	return rule{applies: b.applies, observe: b.observe, limit: b.limit, poll: pollTail, after: b.after}
+}
+
+// limit waits until the shuffle topic has room. It also ends the wait once the tail has read as many records as
 // were pending at first: other tasks with smaller records could keep the topic full for good.
-func backpressureLimit(s snapshot) limit {
+func (b *backpressure) limit(s snapshot) limit {
 	switch next, end, known := sumProgress(s); {
 	case !known:
 		return s.wait("waiting for a partition of the repartitioning topic, whose leader does not answer")
-	case end-next > s.tail.room && next < s.tail.goal:
+	case end-next > b.room && next < b.goal:
 		return s.wait("")
 	}
 	return noLimit
@@ -63,18 +66,17 @@ func shuffleLimit(p *step.Partition, limit int64) int64 {
 	return limit
 }
 
-// NoteShuffled counts a record that the task writes to the shuffle topic.
-func (g *Gate) NoteShuffled(bytes int) {
-	g.backpressure.records++
-	g.backpressure.bytes += int64(bytes)
+// written returns what the task has written since there last was room.
+func (b *backpressure) written() volume {
+	return volume{b.gate.shuffled.records - b.passedAt.records, b.gate.shuffled.bytes - b.passedAt.bytes}
 }
 
-func (g *Gate) mayFillShuffle(context.Context) bool {
-	return g.backpressure.bytes >= g.backpressure.limit/checksPerLimit
+func (b *backpressure) applies(context.Context) bool {
+	return b.written().bytes >= b.maxBytes/checksPerLimit
 }
 
-func (g *Gate) observeTail(ctx context.Context, s *snapshot) error {
-	b, graph := &g.backpressure, g.time.Graph()
+func (b *backpressure) observe(ctx context.Context, s *snapshot) error {
+	g, graph, own := b.gate, b.gate.time.Graph(), b.written()
 	s.reports, s.partitions = nil, 0
 	if of, exists := graph.Upstream(g.Meta.Declared().Shuffle.ID); exists && g.Source.Leads() {
 		s.reports, s.partitions = graph.Reports(ctx, of), of.Partitions
@@ -82,15 +84,15 @@ func (g *Gate) observeTail(ctx context.Context, s *snapshot) error {
 	if _, end, known := sumProgress(*s); known {
 		b.goal = min(b.goal, end)
 	}
-	s.tail = tailSnapshot{room: b.limit / (b.bytes / b.records), goal: b.goal} // it takes all records to be as large as its own
+	b.room = b.maxBytes / (own.bytes / own.records) // it takes all records to be as large as its own
 	return nil
 }
 
 func pollTail(snapshot) backoff.Backoff { return backoff.New(roomCheckEvery, roomCheckEvery) }
 
-func (g *Gate) afterBackpressure(_ context.Context, _ snapshot, passed bool) error {
+func (b *backpressure) after(_ context.Context, _ snapshot, passed bool) error {
 	if passed {
-		g.backpressure = backpressure{limit: g.backpressure.limit, goal: math.MaxInt64}
+		b.passedAt, b.goal = b.gate.shuffled, math.MaxInt64
 	}
 	return nil
 }

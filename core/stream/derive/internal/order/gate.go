@@ -2,7 +2,6 @@ package order
 
 import (
 	"context"
-	"math"
 	"sync/atomic"
 	"time"
 
@@ -10,7 +9,6 @@ import (
 	"github.com/wasmill/wasmill/core/storage/partition"
 	"github.com/wasmill/wasmill/core/stream/derive/internal/eventtime"
 	"github.com/wasmill/wasmill/core/stream/derive/internal/step"
-	"github.com/wasmill/wasmill/core/stream/streamtime"
 	"github.com/wasmill/wasmill/core/task/backoff"
 )
 
@@ -31,32 +29,42 @@ type Options struct {
 // Gate applies the rules to the fetches of one task. Only Reason and Scanning are safe for concurrent use.
 type Gate struct {
 	step.Partition
-	position func() int64
-	time     *eventtime.State
-	groups   Groups
+	position     func() int64
+	time         *eventtime.State
+	groups       Groups
+	budget       *record.Budget
+	shuffleBytes int64
 
-	reason       atomic.Pointer[string]
-	waitingSince []time.Time // by rule; zero if the task does not wait for it
+	rules     []activeRule
+	lookahead lookahead
+	reason    atomic.Pointer[string]
+	scanning  atomic.Bool // the task has yet to look for misplaced records in its backlog
 
-	// What the rules remember between fetches:
-	crossed      int32 // the source's partition count after the last growth that every partition has reached
-	lookahead    lookahead
-	backlog      backlog
-	alignment    alignment
-	fillers      fillers
-	backpressure backpressure
+	readBytes int64  // that the task has derived
+	shuffled  volume // that it has written to the shuffle topic
 }
+
+// activeRule is a rule of a gate. waitingSince is zero unless the task waits for it.
+type activeRule struct {
+	rule
+	waitingSince time.Time
+}
+
+type volume struct{ records, bytes int64 }
 
 // NewGate returns the gate of a task.
 func NewGate(p step.Partition, o Options) *Gate {
-	g := &Gate{Partition: p, position: o.Position, time: o.Time, groups: o.Groups, waitingSince: make([]time.Time, len(rules))}
-	scan := scanner{source: p.Source, budget: o.Budget, position: o.Position}
-	g.lookahead = lookahead{Partition: p, position: o.Position, time: o.Time, scanner: scan}
-	g.backlog = backlog{scanner: scan, pending: o.Groups.ChecksBacklog()}
-	g.backlog.unread.Store(g.backlog.pending)
-	g.alignment = alignment{goal: streamtime.Unknown, seen: map[inputID]sighting{}}
-	g.backpressure = backpressure{limit: shuffleLimit(&p, o.ShuffleBytes), goal: math.MaxInt64}
+	g := &Gate{Partition: p, position: o.Position, time: o.Time, groups: o.Groups, budget: o.Budget, shuffleBytes: o.ShuffleBytes}
+	g.lookahead = lookahead{Partition: p, position: o.Position, time: o.Time, scanner: g.newScanner()}
+	g.scanning.Store(o.Groups.ChecksBacklog())
+	for _, newRule := range rules {
+		g.rules = append(g.rules, activeRule{rule: newRule(g)})
+	}
 	return g
+}
+
+func (g *Gate) newScanner() scanner {
+	return scanner{source: g.Source, budget: g.budget, position: g.position}
 }
 
 // Admit returns the part of a fetch that the task may derive now. It returns false, after a bounded wait, if there is none.
@@ -71,16 +79,17 @@ func (g *Gate) Admit(ctx context.Context, f partition.Fetched) (_ partition.Fetc
 		return f, true, nil
 	}
 	next, deadline, s := g.position(), time.Now().Add(maxWait), new(snapshot)
-	for i, r := range rules {
-		if r.applies != nil && !r.applies(g, ctx) {
-			g.waitingSince[i] = time.Time{}
+	for i := range g.rules {
+		r := &g.rules[i]
+		if r.applies != nil && !r.applies(ctx) {
+			r.waitingSince = time.Time{}
 			continue
 		}
 		*s = snapshot{partition: g.Number, source: g.SourceTopic(), next: next, end: f.Next, highWatermark: f.HighWatermark, deadline: deadline}
-		l, err = g.await(ctx, r, s, &g.waitingSince[i])
+		l, err = r.await(ctx, s)
 		passed := l.offset > next
 		if err == nil && r.after != nil {
-			err = r.after(g, ctx, *s, passed)
+			err = r.after(ctx, *s, passed)
 		}
 		if err != nil || !passed {
 			return f, false, err
@@ -92,33 +101,42 @@ func (g *Gate) Admit(ctx context.Context, f partition.Fetched) (_ partition.Fetc
 	return f, true, nil
 }
 
-// await polls until a rule allows a record, or the deadline passes. since is when the task began to wait for the rule.
-func (g *Gate) await(ctx context.Context, r rule, s *snapshot, since *time.Time) (limit, error) {
-	var delays backoff.Backoff
+// await polls until a rule allows a record, or the deadline passes.
+func (r *activeRule) await(ctx context.Context, s *snapshot) (limit, error) {
+	delays := backoff.New(time.Millisecond, 100*time.Millisecond)
 	if r.poll != nil {
 		delays = r.poll(*s)
 	}
 	for {
-		if !since.IsZero() {
-			s.waited = time.Since(*since)
+		if !r.waitingSince.IsZero() {
+			s.waited = time.Since(r.waitingSince)
 		}
 		if r.observe != nil {
-			if err := r.observe(g, ctx, s); err != nil {
+			if err := r.observe(ctx, s); err != nil {
 				return limit{}, err
 			}
 		}
 		l := r.limit(*s)
 		if l.offset > s.next {
-			*since = time.Time{}
+			r.waitingSince = time.Time{}
 			return limit{offset: l.offset}, nil
 		}
-		if since.IsZero() {
-			*since = time.Now()
+		if r.waitingSince.IsZero() {
+			r.waitingSince = time.Now()
 		}
-		if r.poll == nil || time.Now().After(s.deadline) || !delays.Wait(ctx.Done()) {
+		if r.blocks || time.Now().After(s.deadline) || !delays.Wait(ctx.Done()) {
 			return l, nil
 		}
 	}
+}
+
+// NoteRead counts the bytes of a fetch that the task derives.
+func (g *Gate) NoteRead(bytes int) { g.readBytes += int64(bytes) }
+
+// NoteShuffled counts a record that the task writes to the shuffle topic.
+func (g *Gate) NoteShuffled(bytes int) {
+	g.shuffled.records++
+	g.shuffled.bytes += int64(bytes)
 }
 
 // Reason returns why the task has waited for long, or "".
@@ -130,7 +148,7 @@ func (g *Gate) Reason() string {
 }
 
 // Scanning reports whether the task has yet to read through its backlog before it derives it.
-func (g *Gate) Scanning() bool { return g.backlog.unread.Load() || g.lookahead.reading.Load() }
+func (g *Gate) Scanning() bool { return g.scanning.Load() || g.lookahead.reading.Load() }
 
 // Bound returns the least timestamp that the task can still write or, with state, read. It returns 0 if that is unknown.
 func (g *Gate) Bound() int64 { return g.lookahead.bound() }

@@ -9,16 +9,15 @@ import (
 func TestAWaitSpansSeveralCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const ends = 2 * reportAfter
-		slow := rule{poll: pollReports, limit: func(s snapshot) limit {
+		slow := activeRule{limit: func(s snapshot) limit {
 			if s.waited < ends {
 				return s.wait("slow")
 			}
 			return noLimit
 		}}
-		var since time.Time
 		for start := time.Now(); ; {
 			called := time.Now()
-			l, err := new(Gate).await(t.Context(), slow, &snapshot{deadline: called.Add(maxWait)}, &since)
+			l, err := slow.await(t.Context(), &snapshot{deadline: called.Add(maxWait)})
 			if took := time.Since(called); err != nil || took > 2*maxWait {
 				t.Fatalf("a call took %v: %v", took, err)
 			}
@@ -29,7 +28,7 @@ func TestAWaitSpansSeveralCalls(t *testing.T) {
 				break
 			}
 		}
-		if !since.IsZero() {
+		if !slow.waitingSince.IsZero() {
 			t.Error("the next wait would count from the start of this one")
 		}
 	})

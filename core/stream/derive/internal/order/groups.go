@@ -2,7 +2,6 @@ package order
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"github.com/wasmill/wasmill/core/metadata"
@@ -28,21 +27,44 @@ type Groups interface {
 	Partitions() int32
 }
 
-func (g *Gate) checkLinkedSource(ctx context.Context, s *snapshot) (err error) {
-	if s.source == nil {
-		s.ready = true
-		return nil
+func linkedSourceRule(g *Gate) rule {
+	check := func(ctx context.Context, s *snapshot) (err error) {
+		if s.source == nil {
+			s.ready = true
+			return nil
+		}
+		s.ready, err = g.groups.CheckLinked(ctx, s.source)
+		return err
 	}
-	s.ready, err = g.groups.CheckLinked(ctx, s.source)
-	return err
+	return rule{observe: check, limit: untilReady, blocks: true}
 }
 
-// backlog finds the misplaced records in the backlogs of all partitions before a new task advances stream time. One
-// partition would otherwise close the windows of a key whose older records still wait in another.
-type backlog struct {
-	unread  atomic.Bool // the task has yet to scan its own backlog
-	pending bool        // or to wait for the other tasks
-	scanner scanner
+// ownBacklogRule and otherBacklogRule find the misplaced records in the backlogs of all partitions before a new task advances
+// stream time. One partition would otherwise close the windows of a key whose older records still wait in another.
+func ownBacklogRule(g *Gate) rule {
+	scan := g.newScanner()
+	return rule{
+		applies: func(context.Context) bool { return g.scanning.Load() },
+		observe: func(ctx context.Context, s *snapshot) error { return g.scanBacklog(ctx, &scan, s) },
+		limit:   untilReady,
+		blocks:  true,
+	}
+}
+
+func otherBacklogRule(g *Gate) rule {
+	pending := g.scanning.Load()
+	return rule{
+		applies: func(context.Context) bool { return pending },
+		observe: func(ctx context.Context, s *snapshot) error {
+			g.collectReports(ctx, s, g.groups.Partitions())
+			return nil
+		},
+		limit: backlogLimit,
+		after: func(_ context.Context, _ snapshot, passed bool) error {
+			pending = !passed
+			return nil
+		},
+	}
 }
 
 // backlogLimit waits while a task scans its backlog. One that has not started may be unable to, so it counts only briefly.
@@ -56,11 +78,8 @@ func backlogLimit(s snapshot) limit {
 	return noLimit
 }
 
-func (g *Gate) hasUnreadBacklog(context.Context) bool { return g.backlog.unread.Load() }
-
 // scanBacklog checks the records up to the end that the partition had at its first call.
-func (g *Gate) scanBacklog(ctx context.Context, s *snapshot) error {
-	scan := &g.backlog.scanner
+func (g *Gate) scanBacklog(ctx context.Context, scan *scanner, s *snapshot) error {
 	if scan.end == 0 {
 		scan.end = g.Source.DurableEnd()
 	}
@@ -81,19 +100,7 @@ func (g *Gate) scanBacklog(ctx context.Context, s *snapshot) error {
 			return err
 		}
 	}
-	g.backlog.unread.Store(false)
+	g.scanning.Store(false)
 	s.ready = true
-	return nil
-}
-
-func (g *Gate) awaitsScans(context.Context) bool { return g.backlog.pending }
-
-func (g *Gate) observeScans(ctx context.Context, s *snapshot) error {
-	g.collectReports(ctx, s, g.groups.Partitions())
-	return nil
-}
-
-func (g *Gate) afterScans(_ context.Context, _ snapshot, passed bool) error {
-	g.backlog.pending = !passed
 	return nil
 }

@@ -7,9 +7,19 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
-// growthLimit stops a task at each growth of its source, until the other partitions have derived their records from before
+// growth stops a task at each growth of its source, until the other partitions have derived their records from before
 // it. Keys have moved to other partitions there, and the newer record of a key would otherwise overtake the older one.
-func growthLimit(s snapshot) limit {
+type growth struct {
+	gate    *Gate
+	crossed int32 // the source's partition count after the last growth that every partition has reached
+}
+
+func growthRule(g *Gate) rule {
+	r := &growth{gate: g}
+	return rule{observe: r.observe, limit: r.limit, after: r.after}
+}
+
+func (r *growth) limit(s snapshot) limit {
 	if s.source == nil {
 		return noLimit
 	}
@@ -17,7 +27,7 @@ func growthLimit(s snapshot) limit {
 		if boundary := growth.Boundary(s.partition); s.next < boundary {
 			return limit{offset: boundary}
 		}
-		if growth.Partitions <= s.crossed {
+		if growth.Partitions <= r.crossed {
 			continue
 		}
 		if behind := lastBehind(s, growth); behind >= 0 {
@@ -57,18 +67,17 @@ func reachedGrowth(s snapshot) (partitions int32) {
 	return partitions
 }
 
-func (g *Gate) observeGrowth(ctx context.Context, s *snapshot) error {
-	s.crossed = g.crossed
-	if reachedGrowth(*s) <= g.crossed {
+func (r *growth) observe(ctx context.Context, s *snapshot) error {
+	if reachedGrowth(*s) <= r.crossed {
 		return nil
 	}
-	return g.observeReports(ctx, s)
+	return r.gate.observeReports(ctx, s)
 }
 
-func (g *Gate) afterGrowth(ctx context.Context, s snapshot, passed bool) error {
+func (r *growth) after(ctx context.Context, s snapshot, passed bool) error {
 	if !passed {
-		return g.lookahead.peek(ctx, s.deadline)
+		return r.gate.lookahead.peek(ctx, s.deadline)
 	}
-	g.crossed = max(g.crossed, reachedGrowth(s))
+	r.crossed = max(r.crossed, reachedGrowth(s))
 	return nil
 }

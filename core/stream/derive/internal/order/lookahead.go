@@ -43,9 +43,12 @@ func (l *lookahead) reset() {
 	l.scanner.next, l.scanner.end, l.beyond, l.minima = 0, 0, 0, nil
 }
 
+func lookaheadRule(g *Gate) rule {
+	return rule{observe: g.lookahead.readAhead, limit: untilReady, blocks: true}
+}
+
 // readAhead reads the backlog after the fetched records, until the deadline.
-func (g *Gate) readAhead(ctx context.Context, s *snapshot) error {
-	l := &g.lookahead
+func (l *lookahead) readAhead(ctx context.Context, s *snapshot) error {
 	if l.retimed != l.previews() {
 		l.reset()
 		l.retimed = !l.retimed

@@ -3,9 +3,6 @@
 //
 // Each reason to wait is a rule, with a file of its own and a row in the table rules. Gate.Admit applies that table to
 // every fetch, and has the only loop that polls.
-//
-// To add a rule, write a pure function from a snapshot to a limit, add its row, and give it a table test. A rule that
-// compares the partitions of its own step can use (*Gate).observeReports and pollReports.
 package order
 
 import (
@@ -18,41 +15,36 @@ import (
 	"github.com/wasmill/wasmill/core/task/backoff"
 )
 
-// rules are applied in this order. A rule is not consulted while an earlier one makes the task wait.
-var rules = []rule{
-	// Read the timestamps of a backlog that derivations have written.
-	{observe: (*Gate).readAhead, limit: untilReady},
-	// Wait for the records from before partitions were added to the source.
-	{observe: (*Gate).observeGrowth, limit: growthLimit, poll: pollReports, after: (*Gate).afterGrowth},
-	// Repartition a linked source that is not in time order.
-	{observe: (*Gate).checkLinkedSource, limit: untilReady},
-	// Look for misplaced records in the task's backlog, and wait until the other tasks have done so.
-	{applies: (*Gate).hasUnreadBacklog, observe: (*Gate).scanBacklog, limit: untilReady},
-	{applies: (*Gate).awaitsScans, observe: (*Gate).observeScans, limit: backlogLimit, poll: pollReports, after: (*Gate).afterScans},
-	// Keep the heads of a derivation close together in event time.
-	{applies: (*Gate).mustAlign, observe: (*Gate).observeInputs, limit: alignmentLimit, poll: pollInputs, after: (*Gate).afterAlignment},
-	// Wait for the derivations and links that fill lookup tables.
-	{applies: (*Gate).readsTables, observe: (*Gate).awaitFillers, limit: fillersLimit},
-	// Keep a head from running far ahead of its tail.
-	{applies: (*Gate).mayFillShuffle, observe: (*Gate).observeTail, limit: backpressureLimit, poll: pollTail, after: (*Gate).afterBackpressure},
+// rules create the rules of a task. They are applied in this order, and none is consulted while an earlier one makes the task wait.
+var rules = []func(*Gate) rule{
+	lookaheadRule,    // reads the timestamps of a backlog that derivations have written
+	growthRule,       // waits for the records from before partitions were added to the source
+	linkedSourceRule, // repartitions a linked source that is not in time order
+	ownBacklogRule,   // looks for misplaced records in the task's backlog
+	otherBacklogRule, // waits until the other tasks have done so
+	alignmentRule,    // keeps the heads of a derivation close together in event time
+	fillersRule,      // waits for the derivations and links that fill lookup tables
+	backpressureRule, // keeps a head from running far ahead of its tail
 }
 
-// rule is one reason to wait. Only limit is required.
+// rule is one reason to wait, for one task. Only limit is required. A rule that needs more than the snapshot keeps its facts
+// in a type of its own, whose methods these functions are.
 type rule struct {
 	// applies returns false to skip the rule for this fetch. It saves the cost of observe.
-	applies func(*Gate, context.Context) bool
-	// observe adds the facts that limit needs to a snapshot. It must return soon after the snapshot's deadline.
-	observe func(*Gate, context.Context, *snapshot) error
-	// limit decides. It is pure: it reads neither the clock nor the gate.
+	applies func(context.Context) bool
+	// observe collects the facts that limit needs. It must return soon after the snapshot's deadline.
+	observe func(context.Context, *snapshot) error
+	// limit decides, from the snapshot and the rule's facts alone. It changes nothing, and reads neither the clock nor the gate.
 	limit func(snapshot) limit
-	// poll returns the delays between observations while the task must wait. Without it, the task fetches again at once, so
-	// observe must do the waiting.
+	// poll returns the delays between observations while the task must wait. By default they grow to 100 ms.
 	poll func(snapshot) backoff.Backoff
-	// after updates what the gate remembers for the rule. passed is false if the task still waits at the deadline.
-	after func(g *Gate, ctx context.Context, s snapshot, passed bool) error
+	// blocks says that observe does the waiting itself, so the gate does not poll.
+	blocks bool
+	// after updates what the rule remembers. passed is false if the task still waits at the deadline.
+	after func(ctx context.Context, s snapshot, passed bool) error
 }
 
-// snapshot is all that a rule's decision depends on.
+// snapshot has the facts that rules share.
 type snapshot struct {
 	// The gate sets these fields for every rule.
 	partition     int32
@@ -63,18 +55,13 @@ type snapshot struct {
 	deadline      time.Time     // when the task must leave the gate
 	waited        time.Duration // for this rule, over all calls of Admit
 
-	// reports has those of a step with this many partitions. A partition whose leader does not answer is absent.
+	// reports has those of a step with this many partitions; see Gate.observeReports. A partition whose leader does not answer is absent.
 	reports    map[int32]streamtime.Report
 	partitions int32
 
 	// ready is set by an observe that does the work itself. cause is why that takes long.
 	ready bool
 	cause string
-
-	crossed   int32 // see Gate.crossed
-	covered   int64 // see fillers.covered
-	alignment alignmentSnapshot
-	tail      tailSnapshot
 }
 
 // limit is the decision of a rule.
@@ -90,7 +77,7 @@ var noLimit = limit{offset: math.MaxInt64}
 // reportAfter is how long a wait for other partitions is normal.
 const reportAfter = 5 * time.Second
 
-// wait returns the limit that allows no record. It has the reason, which may be empty, once the wait is long.
+// wait returns the limit that allows no record. It has the reason, which may be empty, once the wait has lasted for reportAfter.
 func (s snapshot) wait(reason string) limit {
 	if s.waited <= reportAfter {
 		reason = ""
@@ -117,8 +104,4 @@ func (g *Gate) observeReports(ctx context.Context, s *snapshot) error {
 func (g *Gate) collectReports(ctx context.Context, s *snapshot, partitions int32) {
 	s.partitions = partitions
 	s.reports = g.time.Graph().Reports(ctx, streamtime.Upstream{ID: g.Meta.ID, Topic: g.Meta.Topic, Partitions: partitions})
-}
-
-func pollReports(snapshot) backoff.Backoff {
-	return backoff.New(time.Millisecond, 100*time.Millisecond)
 }
