@@ -82,7 +82,7 @@ dist: ## build reproducible archives for DIST_PLATFORMS and an OCI image for its
 	rm -rf $(BIN)/dist
 	$(GO) run ./cmd/internal/dist -version '$(VERSION)' -o $(BIN)/dist $(DIST_PLATFORMS)
 
-plugins: ## rebuild the built-in plugins; installs Rust's target
+plugins: ## rebuild the built-in plugins and their locks; installs Rust's target
 	plugins/build.sh
 
 generate: ## rewrite the files that follow from core/api and the flags; then run make console

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/benchmarks/load"
-	"github.com/wasmill/wasmill/plugins"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 )
 
 // builtinContests are the rows of transforms that use a built-in plugin, as workloads of compare. A name such as
@@ -19,7 +19,7 @@ func builtinContests() (all []contest) {
 		uses := map[string]int{}
 		for _, t := range transformTables(size) {
 			for _, s := range t.stages {
-				if !slices.Contains(plugins.Names(), s.guest) {
+				if !slices.Contains(builtin.Names(), s.guest) {
 					continue
 				}
 				name := "plugin-" + s.guest

@@ -12,7 +12,7 @@ import (
 
 	"github.com/wasmill/wasmill/benchmarks/load"
 	"github.com/wasmill/wasmill/benchmarks/measure"
-	"github.com/wasmill/wasmill/plugins"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -75,8 +75,8 @@ func transforms(ctx context.Context, r *runner) (err error) {
 			return err
 		}
 	}
-	for _, name := range plugins.Names() {
-		wasm, err := plugins.Module(name)
+	for _, name := range builtin.Names() {
+		wasm, err := builtin.Module(name)
 		if err != nil {
 			return err
 		}

@@ -1,7 +1,7 @@
 #!/bin/sh
-# Builds the plugins and writes plugins.lock: what they were built from and with. Needs cargo and Go. Modules and lock stand in git, so
-# that nobody needs Rust to build Wasmill or to run its tests; plugins_test.go fails when a source has moved on without them. With
-# a directory as its argument it writes only the modules, and there: the tests run those that they find in $PLUGINS.
+# Builds the plugins, and updates Cargo.lock, LICENSES, plugins.lock and the list of released modules. Needs cargo and Go. The results
+# are committed, so that building and testing Wasmill needs no Rust; plugins_test.go fails if a source is newer. With a directory as
+# its argument, it writes only the modules, and there. The tests run the modules that they find in $PLUGINS.
 set -eu
 cd "$(dirname "$0")"
 target=wasm32-unknown-unknown
@@ -9,12 +9,12 @@ target=wasm32-unknown-unknown
 . ../sdk/toolchains.sh
 toolchain_rust # sets CARGO, and installs what is missing
 
-# No path of this machine gets into a module: not that of the crates, nor its own.
-"$CARGO" fetch --locked # for all targets: what runs during the build is for this one
+"$CARGO" fetch ${1:+--locked} # for all targets, because build scripts run on the host; it locks new crates and upgrades none
 flags="-C target-feature=+simd128 -C link-arg=-zstack-size=65536 --cfg getrandom_backend=\"custom\""
 # wazero compiles jump tables and vectorized arithmetic poorly, and spills the values that LLVM prepares before a loop.
 flags="$flags -C jump-tables=no -C no-vectorize-slp -C llvm-args=-opt-disable=licm -C llvm-args=-disable-lsr"
 flags="$flags -C llvm-args=-unroll-runtime=false -C llvm-args=-opt-bisect-verbose=false" # or LLVM logs every pass
+# No path of this machine gets into a module.
 paths="--remap-path-prefix=$(dirname "$PWD")=."
 for crates in "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*; do
     paths="$paths --remap-path-prefix=$crates=crates"
@@ -29,7 +29,7 @@ for manifest in */Cargo.toml; do
 done
 ln -s "$PWD/../sdk/rust" "$workspace/sdk"
 cp Cargo.lock "$workspace/"
-awk '{ sub("[.][.]/sdk/rust", "sdk"); print } $0 == "[workspace]" { print "exclude = [\"sdk\"]" }' Cargo.toml >"$workspace/Cargo.toml"
+sed -e 's|[.][.]/sdk/rust|sdk|' -e 's|^exclude = .*|exclude = ["sdk"]|' Cargo.toml >"$workspace/Cargo.toml"
 
 rm -f ../bin/cargo/"$target"/release/*.wasm # of plugins that are gone; cargo puts the others back
 build() {
@@ -45,10 +45,13 @@ if [ $# -gt 0 ]; then
     cp ../bin/cargo/"$target"/release/*.wasm "$1/"
     exit
 fi
+released=../core/stream/builtin/released.txt
 for module in ../bin/cargo/"$target"/release/*.wasm; do
     name=$(basename "$module" .wasm)
     cp "$module" "$name/"
     chmod 644 "$name/$name.wasm"
+    entry="$(sha256sum "$module" | cut -d' ' -f1) $name"
+    grep -qxF "$entry" "$released" || echo "$entry" >>"$released"
 done
 CARGO=$CARGO RUSTFLAGS=$flags go run ../cmd/internal/cratenotices >../bin/cargo/LICENSES
 mv ../bin/cargo/LICENSES LICENSES

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/wasmill/wasmill/plugins"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 )
 
 // TestDocumentedExamples runs what docs/ready-made.md shows: every configuration of a plugin's section, and what the table
@@ -23,11 +23,11 @@ func TestDocumentedExamples(t *testing.T) {
 		sections[name] = body
 	}
 	written := map[string]int64{"compute": 1769860800000} // the time in its example, which must not be in the future
-	for _, name := range plugins.Names() {
+	for _, name := range builtin.Names() {
 		t.Run(name, func(t *testing.T) {
 			blocks := strings.Split(sections[name], "\n```json\n")[1:]
 			if len(blocks) == 0 {
-				t.Fatal("no configuration is shown")
+				t.Fatal("docs/ready-made.md needs a section with this name and a json block")
 			}
 			for _, block := range blocks {
 				config, rest, _ := strings.Cut(block, "\n```\n")

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/plugins"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
@@ -54,7 +54,7 @@ func TestEveryPluginTakesTheLargestRecord(t *testing.T) {
 		"aggregate": `{"fields":["amount"],"distinct":["data"]}`, "convert": `{"to":"csv","columns":["id","data"]}`,
 		"validate": `{"schema":{"properties":{"data":{"anyOf":[{"type":"string"},{"items":{"not":{"type":"null"}}}]}}}}`,
 	}
-	for _, p := range plugins.All() {
+	for _, p := range builtin.All() {
 		if p.Name == "join" { // it needs two inputs
 			continue
 		}

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/plugins"
 	"github.com/wasmill/wasmill/sdk/conformance"
 	"github.com/wasmill/wasmill/wasm/engine"
@@ -45,19 +46,19 @@ func TestModulesAreBuiltFromTheirSources(t *testing.T) {
 		"build.sh", "Cargo.toml", "Cargo.lock", "../sdk/rust/src/*.rs", "../sdk/rust/src/*/*.rs", "../sdk/rust/Cargo.toml",
 		"*/Cargo.toml", "*/build.rs", "*/src/*.rs", "*/*.wasm", "LICENSES")
 	if err != nil || len(different) > 0 {
-		t.Errorf("%s changed without the modules (%v): run plugins/build.sh and commit the modules with plugins.lock", strings.Join(different, ", "), err)
+		t.Errorf("%s changed without the modules (%v): run make plugins and commit the modules with plugins.lock", strings.Join(different, ", "), err)
 	}
 }
 
 func TestEveryPluginIsCarried(t *testing.T) {
 	files, err := filepath.Glob("*/*.wasm")
-	if err != nil || len(files) != len(plugins.All()) {
-		t.Errorf("%d modules, %d plugins, %v", len(files), len(plugins.All()), err)
+	if err != nil || len(files) != len(builtin.All()) {
+		t.Errorf("%d modules, but %d rows in core/stream/builtin/plugins.go (%v)", len(files), len(builtin.All()), err)
 	}
-	for _, p := range plugins.All() {
+	for _, p := range builtin.All() {
 		load(t, p.Name, p.Example)
 	}
-	if _, err := plugins.Module("nonesuch"); !errors.Is(err, plugins.ErrUnknown) || !strings.Contains(err.Error(), "redact") {
+	if _, err := builtin.Module("nonesuch"); !errors.Is(err, plugins.ErrUnknown) || !strings.Contains(err.Error(), "redact") {
 		t.Errorf("an unknown plugin: %v", err)
 	}
 }
@@ -90,7 +91,7 @@ func start(t testing.TB, name, config string) (*conformance.Guest, error) {
 	if name == "join" { // the broker adds the inputs
 		config = strings.Replace(config, "{", `{"inputs":[{"topic":"a"},{"topic":"b"}],`, 1)
 	}
-	if name == "unique" || name == "aggregate" || name == "join" {
+	if builtin.Describe(name, nil).Is(builtin.KeepsState) {
 		return conformance.LoadStateful(t, shared, wasm, config)
 	}
 	return conformance.LoadInto(t, shared, wasm, config)

@@ -126,7 +126,7 @@ var layers = map[string][]string{
 	"core/consume/groups":       with(leaves, "core/consume/groupstate", "core/storage/statelog"),
 	"core/cluster/reassign":     {"core/errcode", "core/metadata", "core/cluster/placement", "core/storage/replica"},
 	"core/broker":               with(belowBroker, "plugins", "core/api/health", "core/connect/link", "core/storage/objectstore", "core/storage/anchor"),
-	"core/server/httpapi":       with(leaves, "core/guard/admission", "core/api", "core/record/recordjson", "core/broker", "core/consume/queues", "core/consume/queuestate", "plugins", "wasm/script"),
+	"core/server/httpapi":       with(leaves, "core/guard/admission", "core/api", "core/record/recordjson", "core/broker", "core/consume/queues", "core/consume/queuestate", "core/stream/builtin", "plugins", "wasm/script"),
 	"core/server/telemetry":     with(leaves, "core/guard/admission", "core/api", "raftstore", "wasm", "core/storage/datadir", "core/metadata/immutable", "core/metadata", "core/cluster/controller", "core/storage/partition", "core/stream/transform", "core/stream/derive", "core/broker", "core/server/httpapi"),
 
 	"core/connect/link": with(leaves,
@@ -234,7 +234,7 @@ var kits = []string{"core/broker/internal/brokertest", "core/server/httpapi/apit
 // tried out in the engine that will run them, and groups run over the stores.
 var inTests = map[string][]string{
 	"sdk":                   {"sdk", "wasm", "core/record"},
-	"plugins":               {"sdk", "wasm", "core/record"},
+	"plugins":               {"sdk", "wasm", "core/record", "core/stream/builtin"},
 	"wasm/javascript":       {"wasm/validate"},
 	"wasm/python":           {"wasm/validate"},
 	"raftstore/group":       {"raftstore"},

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/wasmill/wasmill/plugins"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 )
 
 // homonyms are names of plugins that also stand for a flag, an operation or a label. They count in a file that deals with plugins.
@@ -40,7 +40,7 @@ func pluginNames(sources []source) (faults []string) {
 			return !isImport
 		})
 		for _, literal := range literals {
-			if name, _ := strconv.Unquote(literal.Value); slices.Contains(plugins.Names(), name) && (concerned || !slices.Contains(homonyms, name)) {
+			if name, _ := strconv.Unquote(literal.Value); slices.Contains(builtin.Names(), name) && (concerned || !slices.Contains(homonyms, name)) {
 				faults = append(faults, fmt.Sprintf("%s:%d: names the plugin %s; use or add a member of builtin.Traits", s.path, s.line(literal.Pos()), name))
 			}
 		}

@@ -103,6 +103,8 @@ type Plugin struct {
 	Name    string          `json:"name"`
 	Summary string          `json:"summary"`
 	Example json.RawMessage `json:"example" schema:"object"` // A configuration.
+	// It keeps state, so it runs only in a derivation.
+	Stateful bool `json:"stateful,omitempty"`
 }
 
 // PluginList is the response to GET /v1/plugins.

@@ -10,7 +10,6 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/guard/auth"
 	"github.com/wasmill/wasmill/core/stream/builtin"
-	"github.com/wasmill/wasmill/plugins"
 )
 
 // builtins stores a built-in plugin as a module when a stage names it without a version, and the module of that name is missing
@@ -23,7 +22,7 @@ type builtins struct {
 
 // missing reports whether a stage names a built-in plugin that this broker does not know as a module.
 func (b builtins) missing(s api.Stage) bool {
-	return s.Version == 0 && b.guard.Image().Module(s.Module, 0) == nil && slices.Contains(plugins.Names(), s.Module)
+	return s.Version == 0 && b.guard.Image().Module(s.Module, 0) == nil && slices.Contains(builtin.Names(), s.Module)
 }
 
 // outdated reports whether a stage would get an earlier build of a built-in plugin, which this broker may replace. The
@@ -53,7 +52,7 @@ func (b builtins) code(ctx context.Context, s api.Stage) ([]byte, error) {
 	if err := b.guard.Refresh(ctx); err != nil || !b.due(s) { // another broker may have stored one
 		return nil, err
 	}
-	return plugins.Module(s.Module)
+	return builtin.Module(s.Module)
 }
 
 // install stores the plugins that stages need.

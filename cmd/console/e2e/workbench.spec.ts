@@ -1,4 +1,4 @@
-import { fits, forms } from "../src/workbench/forms";
+import { fits, formOf } from "../src/workbench/forms";
 import { checkAccessibility, expect, logIn, screenshot, test } from "./fixtures";
 import { button } from "./ops";
 import {
@@ -305,7 +305,7 @@ test("every built-in plugin has a form that accepts its example", async ({ page,
   const { plugins } = await broker.api<{ plugins: { name: string; example: object }[] }>("GET", "/v1/plugins");
   expect(plugins.length).toBeGreaterThan(0);
   for (const { name, example } of plugins) {
-    const fields = forms.get(name) ?? [];
+    const fields = formOf(name, example) ?? [];
     for (const [key, value] of Object.entries(example)) {
       expect(
         fields.some((field) => field.name === key && fits(field, JSON.stringify(value))),

@@ -3,11 +3,13 @@ package httpapi
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/plugins"
 )
 
@@ -18,8 +20,13 @@ func TestPluginsCanBeListedAndDownloaded(t *testing.T) {
 	if err := json.Unmarshal(ts.want(200, ts.get("/v1/plugins")).body, &list); err != nil {
 		t.Fatal(err)
 	}
-	if len(list.Plugins) != len(plugins.All()) || string(list.Plugins[0].Example) != plugins.All()[0].Example {
+	if len(list.Plugins) != len(builtin.All()) || string(list.Plugins[0].Example) != builtin.All()[0].Example {
 		t.Errorf("plugins: %s", list.Plugins)
+	}
+	for name, want := range map[string]bool{"unique": true, "aggregate": true, "join": true, "dedupe": false, "lookup": false} {
+		if !slices.ContainsFunc(list.Plugins, func(p api.Plugin) bool { return p.Name == name && p.Stateful == want }) {
+			t.Errorf("%s is not listed with stateful %t", name, want)
+		}
 	}
 	wasm, err := plugins.Module("redact")
 	if err != nil || !bytes.Equal(ts.want(200, ts.get("/v1/plugins/redact")).body, wasm) {

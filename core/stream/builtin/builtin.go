@@ -1,5 +1,5 @@
-// Package builtin recognizes the built-in plugins under any module name, and describes their stages by Traits. Each plugin has a
-// file here and an entry in describers. Other packages act on traits, and name no plugin.
+// Package builtin lists the built-in plugins, recognizes them under any module name, and describes their stages by Traits. Each
+// plugin has a file here and a row in plugins.go. Other packages act on traits, and name no plugin.
 package builtin
 
 import (
@@ -39,7 +39,7 @@ var builds = sync.OnceValue(func() map[string]build {
 			byHash[fields[0]] = build{fields[1], confined, keyValues, keeps, false}
 		}
 	}
-	for _, name := range plugins.Names() {
+	for _, name := range Names() {
 		if module, err := plugins.Module(name); err == nil {
 			byHash[fmt.Sprintf("%x", sha256.Sum256(module))] = build{name, true, true, true, true}
 		}

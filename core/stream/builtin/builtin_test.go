@@ -28,13 +28,13 @@ func TestModulesAreRecognizedByContent(t *testing.T) {
 
 // A stored module that a later release does not recognize would stop following renamed fields.
 func TestLaterReleasesRecognizeTheCurrentPlugins(t *testing.T) {
-	for _, name := range plugins.Names() {
+	for _, name := range Names() {
 		module, err := plugins.Module(name)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if line := fmt.Sprintf("%x %s", sha256.Sum256(module), name); !strings.Contains(released, line) {
-			t.Errorf("append to released.txt: %s", line)
+			t.Errorf("released.txt lacks %s; run make plugins", line)
 		}
 	}
 }

@@ -10,18 +10,10 @@ import (
 	"github.com/wasmill/wasmill/core/schema"
 )
 
-// describers set the traits in which a plugin differs from one that changes nothing. They apply to every release of the plugin,
-// and skip invalid settings, which the plugin refuses.
-var describers = map[string]func(*Traits, settings){
-	"aggregate": aggregate, "cast": cast, "cel": cel, "compute": compute, "convert": convert, "dedupe": dedupe, "enrich": enrich,
-	"filter": filter, "join": join, "lookup": lookup, "pass": pass, "pii": pii, "project": project, "redact": redact, "rekey": rekey,
-	"rename": rename, "route": route, "sample": sample, "split": split, "unique": unique, "unwrap": unwrap, "validate": validate,
-}
-
 // Role is a set of the kinds of work that a stage does.
 type Role uint32
 
-// The roles. A stateful plugin has one of Deduplicates, Aggregates and Joins.
+// The roles.
 const (
 	Unknown      Role = 1 << iota // the module is not built in, so its other traits are assumptions
 	Passes                        // changes nothing
@@ -45,6 +37,8 @@ const (
 
 	// EmitsState are the roles whose outputs come from state, and have their group as the key.
 	EmitsState = Aggregates | Joins
+	// KeepsState are the roles of which a stateful plugin has one.
+	KeepsState = Deduplicates | EmitsState
 )
 
 // Is reports whether r has any of some roles.
@@ -182,8 +176,8 @@ func describe(plugin string, config []byte) *Traits {
 	t.Drops = slices.ContainsFunc(dropSettings, func(name string) bool { return s[name] == "drop" })
 	t.Value.Moves = []schema.Move{schema.Stay}
 	t.Output = func(in, _ *schema.FieldTree) *schema.FieldTree { return in.Moved(t.Value) }
-	if describer, found := describers[plugin]; found {
-		describer(t, s)
+	if at := slices.IndexFunc(registered, func(p Plugin) bool { return p.Name == plugin }); at >= 0 {
+		registered[at].describe(t, s)
 	} else {
 		t.Role, t.ChangesKeys, t.Value.Guessed, t.Row.Guessed = Unknown|Conceals|MayRoute, true, true, true
 	}

@@ -3,21 +3,13 @@ package builtin
 import (
 	"crypto/sha256"
 	"fmt"
-	"maps"
 	"runtime"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/wasmill/wasmill/core/schema"
-	"github.com/wasmill/wasmill/plugins"
 )
-
-func TestEveryPluginHasTraits(t *testing.T) {
-	if got, want := slices.Sorted(maps.Keys(describers)), slices.Sorted(slices.Values(plugins.Names())); !slices.Equal(got, want) {
-		t.Errorf("describers has %q, but the plugins are %q", got, want)
-	}
-}
 
 func TestTraitsLastAsLongAsTheirConfiguration(t *testing.T) {
 	config := fmt.Appendf(nil, `{"keep":"value.test == '%s'"}`, t.Name())

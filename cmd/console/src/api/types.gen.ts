@@ -1831,6 +1831,8 @@ export interface Plugin {
   summary: string;
   /** A configuration. */
   example: { [key: string]: unknown };
+  /** It keeps state, so it runs only in a derivation. */
+  stateful?: boolean;
 }
 
 /** PluginList is the response to GET /v1/plugins. */

@@ -1,9 +1,9 @@
 import { ArrowDown, ArrowUp, Copy, Trash2 } from "lucide-react";
 import { lazy, Suspense, useState } from "react";
-import { path, useAction, useApi, type ModuleVersions } from "../api";
+import { path, useAction, useApi, type ModuleVersions, type Plugin } from "../api";
 import { Badge, Button, ErrorNotice, formatCompact, Loading, Notice, Tabs } from "../ui";
 import { ConfigForm, isObjectText } from "./ConfigForm";
-import { derivationOnly, forms } from "./forms";
+import { formOf } from "./forms";
 import { pretty } from "./jsontext";
 import { reference, type Place, type Policy, type Stage } from "./model";
 import { OptionsForm } from "./OptionsForm";
@@ -55,7 +55,9 @@ export function StageCard({
   });
   const stored = source.kind === "module" ? data?.versions?.find((m) => m.version === source.version) : undefined;
   const plugin = source.kind === "plugin" ? source.plugin : (stored?.builtin ?? "");
-  const fields = forms.get(plugin);
+  const listed = useApi<{ plugins: Plugin[] }>("/v1/plugins", { refresh: false, enabled: plugin !== "" });
+  const described = listed.data?.plugins.find(({ name }) => name === plugin);
+  const fields = formOf(plugin, described?.example);
   const tabs = [
     ...(source.kind === "script" ? [{ id: "code", label: "Code" }] : fields ? [{ id: "form", label: "Form" }] : []),
     { id: "json", label: fields ? "JSON" : "Config" },
@@ -128,7 +130,7 @@ export function StageCard({
         )}
         <StageTables stage={stage} />
         <ErrorNotice error={openScript.error} />
-        {derivationOnly.includes(plugin) && place !== "derivation" && (
+        {described?.stateful && place !== "derivation" && (
           <Notice tone="warning">This plugin keeps state, so it can be deployed only in a derivation.</Notice>
         )}
         {report?.warnings.map((text) => (

@@ -1,4 +1,4 @@
-// The settings of the built-in plugins that have a form field. docs/ready-made.md describes all of them.
+// The settings of the built-in plugins that have a labeled form field. docs/ready-made.md describes all of them.
 
 export type FormField = { name: string; label: string; hint?: string } & (
   | { type: "text" | "table" | "list" | "number" | "flag" | "json" }
@@ -40,7 +40,7 @@ const routes: FormField = {
 };
 const otherwise = text("otherwise", "Topic for other records", "This topic");
 
-export const forms = new Map<string, FormField[]>(
+const forms = new Map<string, FormField[]>(
   Object.entries({
     redact: [
       list("mask", "Fields to mask"),
@@ -143,8 +143,15 @@ export const forms = new Map<string, FormField[]>(
   } satisfies Record<string, FormField[]>),
 );
 
-/** These plugins keep state. */
-export const derivationOnly = ["unique", "aggregate", "join"];
+/** Returns the form of a plugin. One that has none above gets a field for each setting of its example, if there is any. */
+export function formOf(name: string, example: object = {}): FormField[] | undefined {
+  const derived = Object.entries(example).map(([setting, value]): FormField => {
+    if (isString(value)) return text(setting, setting, value);
+    if (typeof value === "boolean") return flag(setting, setting);
+    return { type: typeof value === "number" ? "number" : "json", name: setting, label: setting };
+  });
+  return forms.get(name) ?? (derived.length > 0 ? derived : undefined);
+}
 
 const isString = (v: unknown) => typeof v === "string";
 const isObject = (v: unknown): v is Record<string, unknown> => typeof v === "object" && v !== null && !Array.isArray(v);

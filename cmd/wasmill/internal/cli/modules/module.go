@@ -23,7 +23,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/expected"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/recordtext"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/schemas"
-	"github.com/wasmill/wasmill/plugins"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -41,7 +41,7 @@ func (a commands) moduleCommand() *cobra.Command {
 }
 
 func (a commands) modulePush() *cobra.Command {
-	var builtin, keyFile string
+	var plugin, keyFile string
 	cmd := &cobra.Command{
 		Use:   "push [NAME] {FILE | --builtin PLUGIN}",
 		Short: "Upload a module, or a new version of it",
@@ -56,11 +56,11 @@ A Python script is bundled with the modules that it imports from its directory a
   wasmill module push --builtin redact --sign-key release.key`,
 		Args: cmdline.Args(0, 2),
 		RunE: func(cmd *cobra.Command, given []string) error {
-			name, wasm, err := moduleToPush(cmd, given, builtin)
+			name, wasm, err := moduleToPush(cmd, given, plugin)
 			if err != nil {
 				return err
 			}
-			script := builtin == "" && isScript(given[len(given)-1])
+			script := plugin == "" && isScript(given[len(given)-1])
 			if keyFile != "" {
 				if wasm, err = signModule(cmd, keyFile, name, wasm, script); err != nil {
 					return err
@@ -70,22 +70,22 @@ A Python script is bundled with the modules that it imports from its directory a
 			return a.WithClient(func(c *client.Client) error { return a.push(cmd.Context(), c, name, wasm, script) })
 		},
 	}
-	cmd.Flags().StringVar(&builtin, "builtin", "", "built-in plugin to upload instead of a file")
-	completion.Values(cmd, "builtin", plugins.Names()...)
+	cmd.Flags().StringVar(&plugin, "builtin", "", "built-in plugin to upload instead of a file")
+	completion.Values(cmd, "builtin", builtin.Names()...)
 	signKeyFlag(cmd, &keyFile)
 	return cmd
 }
 
 // moduleToPush reads what the arguments of push name: [NAME] FILE, or [NAME] --builtin PLUGIN.
-func moduleToPush(cmd *cobra.Command, given []string, builtin string) (name string, wasm []byte, err error) {
-	if builtin != "" {
+func moduleToPush(cmd *cobra.Command, given []string, plugin string) (name string, wasm []byte, err error) {
+	if plugin != "" {
 		if len(given) > 1 {
 			return "", nil, exit.Usagef(cmd, "unexpected argument %q: --builtin does not take a file", given[1])
 		}
-		if wasm, err = plugins.Module(builtin); err != nil {
+		if wasm, err = builtin.Module(plugin); err != nil {
 			return "", nil, exit.Usagef(cmd, "--builtin %w", err)
 		}
-		return append(given, builtin)[0], wasm, nil
+		return append(given, plugin)[0], wasm, nil
 	}
 	if len(given) == 0 {
 		return "", nil, exit.Usagef(cmd, "missing argument: specify a file, or a built-in plugin with --builtin")

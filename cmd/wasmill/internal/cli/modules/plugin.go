@@ -14,7 +14,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/completion"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
-	"github.com/wasmill/wasmill/plugins"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/sdk"
 )
 
@@ -39,7 +39,7 @@ an upload; docs/ready-made.md describes all settings.`,
   wasmill pipeline set orders --stage 'redact,config={"mask":["card"]}'`,
 		Args: cmdline.Args(0, 0),
 		RunE: func(*cobra.Command, []string) error {
-			all := plugins.All()
+			all := builtin.All()
 			return a.Output(display.ListOf("plugins", all), func(w io.Writer) error {
 				t := display.NewTable(table.Row{"plugin", "what it does", "configuration, for example"})
 				for _, p := range all {

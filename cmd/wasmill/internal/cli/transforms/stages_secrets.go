@@ -11,7 +11,7 @@ import (
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/env"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/plugins"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -39,7 +39,7 @@ func warnAboutInlineSecrets(w io.Writer, stages []client.Stage, pluginOf func(cl
 	for _, s := range stages {
 		var config map[string]any
 		_ = json.Unmarshal(s.Config, &config) // any other JSON has no settings
-		for _, plugin := range plugins.Names() {
+		for _, plugin := range builtin.Names() {
 			key := SecretKey(plugin)
 			if _, inline := config[key].(string); inline && key != "" && pluginOf(s) == plugin {
 				fmt.Fprintf(w, "warning: %s: anyone who can read the stage can read its %q; "+

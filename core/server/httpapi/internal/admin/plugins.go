@@ -9,22 +9,24 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record/recordjson"
 	"github.com/wasmill/wasmill/core/server/httpapi/internal/wire"
-	"github.com/wasmill/wasmill/plugins"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/wasm/script"
 )
 
 // ListPlugins lists the built-in plugins. They are part of every binary, so any authenticated caller may read them.
 func (Modules) ListPlugins(c *wire.Call) error {
 	var list api.PluginList
-	for _, p := range plugins.All() {
-		list.Plugins = append(list.Plugins, api.Plugin{Name: p.Name, Summary: p.Summary, Example: json.RawMessage(p.Example)})
+	for _, p := range builtin.All() {
+		list.Plugins = append(list.Plugins, api.Plugin{
+			Name: p.Name, Summary: p.Summary, Example: json.RawMessage(p.Example), Stateful: p.Stateful(),
+		})
 	}
 	return c.Response.JSON(fasthttp.StatusOK, list)
 }
 
 // GetPlugin returns the WebAssembly of a built-in plugin, which a client can upload as a module.
 func (Modules) GetPlugin(c *wire.Call) error {
-	wasm, err := plugins.Module(c.Param(0))
+	wasm, err := builtin.Module(c.Param(0))
 	if err != nil {
 		return errcode.New(errcode.NotFound, "%w", err)
 	}
@@ -46,7 +48,7 @@ func draftOf(name string, version int, d *recordjson.DryRun, maxBytes int) (wasm
 	case version != 0 || d.Script != nil && d.Plugin != nil:
 		return nil, errcode.New(errcode.InvalidRequest, "specify only one of version, script and plugin")
 	case d.Plugin != nil:
-		wasm, err = plugins.Module(*d.Plugin)
+		wasm, err = builtin.Module(*d.Plugin)
 	case len(*d.Script) > maxBytes:
 		return nil, errcode.New(errcode.InvalidModule, "the script has %d bytes, the limit is %d", len(*d.Script), maxBytes)
 	default:

@@ -15,7 +15,6 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/core/stream/transform"
-	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/wasm/interpreter"
 	"github.com/wasmill/wasmill/wasm/python"
@@ -49,7 +48,7 @@ type Code struct {
 
 func hashOf(wasm []byte) string { return fmt.Sprintf("%x", sha256.Sum256(wasm)) }
 
-func isBuiltin(name string) bool { return slices.Contains(plugins.Names(), name) }
+func isBuiltin(name string) bool { return slices.Contains(builtin.Names(), name) }
 
 // builtin returns the stand-in for a built-in plugin.
 func (s *Setup) builtin(name string) *Module {
@@ -57,7 +56,7 @@ func (s *Setup) builtin(name string) *Module {
 		s.builtins = map[string]*Module{}
 	}
 	if s.builtins[name] == nil {
-		wasm, err := plugins.Module(name)
+		wasm, err := builtin.Module(name)
 		read := func(context.Context) ([]byte, error) { return wasm, err }
 		s.builtins[name] = &Module{Name: name, Code: Code{Builtin: name, plugin: name, sha256: hashOf(wasm), implied: true, read: read}}
 	}
@@ -163,7 +162,7 @@ func (v *Code) load(r *Report, path, name string) (wasm []byte) {
 	switch {
 	case v.Builtin != "":
 		key = "builtin"
-		wasm, err = plugins.Module(v.Builtin)
+		wasm, err = builtin.Module(v.Builtin)
 	case v.File != "" && language == script.Python:
 		wasm, err = bundle.Module(context.Background(), r.Entry.Path(v.File), source)
 	default:
@@ -289,8 +288,8 @@ var plainPythonFile = regexp.MustCompile(`^[\w-]{1,100}\.py$`)
 
 // builtinName returns the name of the built-in plugin that has these bytes, or "".
 func builtinName(wasm []byte) string {
-	for _, name := range plugins.Names() {
-		if builtin, err := plugins.Module(name); err == nil && bytes.Equal(builtin, wasm) {
+	for _, name := range builtin.Names() {
+		if module, err := builtin.Module(name); err == nil && bytes.Equal(module, wasm) {
 			return name
 		}
 	}
