@@ -29,14 +29,19 @@ var languages = map[string]func(ctx context.Context, tools string) (*exec.Cmd, e
 	"python": pythonDriver, "typescript": nodeDriver,
 }
 
+// hostPython returns the command of the project's version of Python.
+func hostPython() (string, error) {
+	version, err := os.ReadFile(".python-version")
+	return "python" + strings.TrimSpace(string(version)), err
+}
+
 func pythonDriver(ctx context.Context, tools string) (*exec.Cmd, error) {
 	venv := filepath.Join(tools, "peers-python")
 	python := filepath.Join(venv, "bin", "python")
-	version, err := os.ReadFile(".python-version")
+	host, err := hostPython()
 	if err != nil {
 		return nil, err
 	}
-	host := "python" + strings.TrimSpace(string(version))
 	if err := thirdparty.Run(exec.CommandContext(ctx, host, "-m", "venv", "--clear", venv)); err != nil {
 		return nil, err
 	}

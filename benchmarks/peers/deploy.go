@@ -164,7 +164,11 @@ func (k *kafka) deploy(ctx context.Context, j job, input topic, d *deployment) e
 	if j.schema != nil {
 		args = append(args, j.schema.text)
 	}
-	app, err := startStreams(ctx, k.tools, state, args)
+	start := startStreams
+	if j.python {
+		start, args = startPython, append([]string{k.nodes[0].Address, input.name}, d.outputs...)
+	}
+	app, err := start(ctx, k.tools, state, args)
 	if err != nil {
 		return err
 	}

@@ -43,7 +43,9 @@ func (c jobContest) sides(j job) (all []side, kafkaIndex int) {
 		switch host := p.(type) {
 		case *kafka:
 			product := host.name()
-			if j.streams != "" {
+			if j.python {
+				product += " + confluent-kafka"
+			} else if j.streams != "" {
 				product += " + Streams"
 			}
 			notes := "no fsync"

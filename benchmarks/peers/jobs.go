@@ -25,6 +25,7 @@ type job struct {
 type logic struct {
 	// streams names the topology in Jobs.java. It is empty if the consumer reads the input topic.
 	streams string
+	python  bool // total.py runs instead of Kafka Streams
 	// stages are Wasmill's equivalent, given the names of the output topics.
 	stages  func(outputs []string) []client.Stage
 	derived bool // the stages run in a derivation instead of a write pipeline

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	_ "embed"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 
@@ -14,7 +16,11 @@ var (
 	streamsPOM []byte
 	//go:embed streams/Jobs.java
 	streamsSource []byte
+	//go:embed streams/total.py
+	pythonSource []byte
 )
+
+const confluentKafkaVersion = "2.17.0"
 
 // streamsJVM selects the throughput collector and bounds the heap, whose default is a quarter of the host's memory.
 var streamsJVM = []string{"-Xmx512m", "-XX:+UseParallelGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"}
@@ -31,4 +37,23 @@ func startStreams(ctx context.Context, tools, state string, args []string) (*thi
 		return nil, err
 	}
 	return thirdparty.Spawn(ctx, state, java, slices.Concat(streamsJVM, []string{"-cp", classpath, "Jobs"}, args)...)
+}
+
+// startPython runs total.py, which takes the place of Kafka Streams for Python. Its log is beside the directory state.
+func startPython(ctx context.Context, tools, state string, args []string) (*thirdparty.Server, error) {
+	host, err := hostPython()
+	if err != nil {
+		return nil, err
+	}
+	dir := filepath.Join(tools, "confluent-kafka-"+confluentKafkaVersion+"-"+host)
+	if err := thirdparty.Install(dir, func(part string) error {
+		return thirdparty.Run(exec.CommandContext(ctx, host, "-m", "pip", "install", "--target", part, "confluent-kafka=="+confluentKafkaVersion))
+	}); err != nil {
+		return nil, err
+	}
+	program := filepath.Join(dir, "total.py") // Python imports from the directory of a program
+	if err := os.WriteFile(program, pythonSource, 0o600); err != nil {
+		return nil, err
+	}
+	return thirdparty.Spawn(ctx, state, host, append([]string{program}, args...)...)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/sdk"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/wasm/javascript"
+	"github.com/wasmill/wasmill/wasm/python"
 )
 
 // totalJobs run the example "total" of each SDK, which masks the customer's address and adds the sum of the items.
@@ -26,7 +27,9 @@ func totalJobs() (all []job) {
 			job{name: name, what: "a user's own transform of JSON in " + language + ", 4 partitions", partitions: 4, logic: totalling(name, nil)},
 			job{name: name + "-avro", what: name + ", with Avro records", partitions: 4, logic: totalling(name, avroPurchases)})
 	}
-	return all
+	l := totalling("total-python", nil)
+	l.python = true
+	return append(all, job{name: "total-python", what: "a user's own transform of JSON in python, 4 partitions", partitions: 4, logic: l})
 }
 
 // totalling takes a nil schema for JSON.
@@ -110,6 +113,12 @@ func moduleOf(ctx context.Context, name string) ([]byte, error) {
 		return buildGo(ctx, filepath.Join(sdks, "go/examples/total"))
 	case "rust":
 		return os.ReadFile(filepath.Join(sdks, "rust/guests/total.wasm"))
+	case "python":
+		script, err := os.ReadFile(filepath.Join(sdks, "python/examples/total.py"))
+		if err != nil {
+			return nil, err
+		}
+		return python.Module("total.py", script, nil)
 	}
 	script, err := os.ReadFile(filepath.Join(sdks, "js/examples/total.js"))
 	if err != nil {
