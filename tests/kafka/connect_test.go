@@ -20,7 +20,7 @@ import (
 func connectWorker(t *testing.T, c *cluster, settings ...string) (command []string, rest string) {
 	t.Helper()
 	rest = "http://" + loopbackHost() + ":18083"
-	command = java("connect", "org.apache.kafka.connect.cli.ConnectDistributed", file(t, append(settings,
+	command = java("connect", "org.apache.kafka.connect.cli.ConnectDistributed", file(t, append([]string{
 		"bootstrap.servers="+c.servers, "group.id=workers", "listeners="+rest, "plugin.discovery=service_load",
 		"key.converter=org.apache.kafka.connect.storage.StringConverter",
 		"value.converter=org.apache.kafka.connect.storage.StringConverter",
@@ -29,7 +29,7 @@ func connectWorker(t *testing.T, c *cluster, settings ...string) (command []stri
 		"offset.storage.partitions=3", "status.storage.partitions=1",
 		"exactly.once.source.support=enabled", "consumer.isolation.level=read_committed",
 		"offset.flush.interval.ms=1000", "scheduled.rebalance.max.delay.ms=0", "consumer.session.timeout.ms=10000",
-	)...))
+	}, settings...)...))
 	return command, rest
 }
 
