@@ -69,10 +69,13 @@ func (f *feed) write(ctx context.Context, topics []string, from, to int) (writte
 	return written, failure
 }
 
+// sealKey is the key of no result.
+const sealKey = "end"
+
 // seal appends a record without a value to each partition of an output, so that a reader can tell that it has all rows.
 func (f *feed) seal(ctx context.Context, topic string) (err error) {
 	for p := range f.partitions {
-		seal := &kgo.Record{Topic: topic, Partition: int32(p), Key: []byte("end")}
+		seal := &kgo.Record{Topic: topic, Partition: int32(p), Key: []byte(sealKey)}
 		err = errors.Join(err, f.client.ProduceSync(ctx, seal).FirstErr())
 	}
 	return err

@@ -28,7 +28,7 @@ var (
 // flinkJVM selects the throughput collector and bounds the heap, whose default is a quarter of the host's memory.
 func flinkJVM(query string) []string {
 	heap := "-Xmx2g"
-	if query == "q18" || query == "q19" { // they keep bids until the run ends
+	if slices.Contains([]string{"q4", "q9", "q18", "q19", "q20"}, query) { // they keep bids until the run ends
 		heap = "-Xmx6g"
 	}
 	return []string{heap, "-XX:+UseParallelGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"}
@@ -84,7 +84,8 @@ func (s *flinkSide) measure(ctx context.Context, query, dir string) (_ sample, e
 	}
 	defer f.client.Close()
 	flink, err := thirdparty.Spawn(ctx, filepath.Join(dir, "flink"), "java", slices.Concat(flinkJVM(query), []string{
-		"-Djava.io.tmpdir=" + dir, "-cp", s.classpath, "Query", flinkSQL, query, s.kafka.Address, s.load.eventFile(),
+		"-Djava.io.tmpdir=" + dir, "-cp", s.classpath, "Query", flinkSQL, query, primaryKeys[query],
+		s.kafka.Address, s.load.eventFile(),
 		fmt.Sprint("parallelism.default=", min(runtime.NumCPU(), s.partitions)),
 		fmt.Sprintf("execution.checkpointing.interval=%dms", s.checkpoint.Milliseconds()),
 		"execution.checkpointing.dir=file://" + filepath.Join(dir, "checkpoints"),
@@ -129,10 +130,15 @@ func (s *flinkSide) committed(ctx context.Context, group string) (records int, e
 func (s *flinkSide) createTopics(ctx context.Context, names []string) error {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	for _, name := range names {
+		policy := "delete"
+		if updates(name) {
+			policy = "compact"
+		}
 		req.Topics = append(req.Topics, kmsg.CreateTopicsRequestTopic{
 			Topic: name, NumPartitions: int32(s.partitions), ReplicationFactor: 1,
 			Configs: []kmsg.CreateTopicsRequestTopicConfig{
 				{Name: "retention.ms", Value: kmsg.StringPtr("-1")}, {Name: "file.delete.delay.ms", Value: kmsg.StringPtr("0")},
+				{Name: "cleanup.policy", Value: &policy},
 			},
 		})
 	}

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/wasmill/wasmill/tests/launch"
 )
 
@@ -18,8 +20,6 @@ const (
 	// patience bounds a run. Only a hang or a missing row should reach it.
 	patience = 10 * time.Minute
 )
-
-var eventTopics = []string{"persons", "auctions", "bids"}
 
 func check(t *testing.T, err error) {
 	t.Helper()
@@ -72,6 +72,21 @@ func TestDifferentRowsAreFound(t *testing.T) {
 	}
 }
 
+func TestUpdatesReplaceRows(t *testing.T) {
+	for query, equal := range map[string]bool{"q19": true, "q20": false} {
+		r := result{query: query, want: 2, balance: map[string]int{}, current: map[string][][]byte{}}
+		r.add([]byte(`{"p":9,"rank_number":1}`), 1)
+		r.add([]byte(`{"p":5,"rank_number":2}`), 1)
+		r.take(&kgo.Record{Key: []byte("a"), Value: []byte(`{"top":[{"p":5}]}`)})
+		r.take(&kgo.Record{Key: []byte("b"), Value: []byte(`{"top":[{"p":1}]}`)})
+		r.take(&kgo.Record{Key: []byte("a"), Value: []byte(`{"top":[{"p":9},{"p":5}]}`)})
+		r.take(&kgo.Record{Key: []byte("b")})
+		if err := r.difference(); (err == nil) != equal {
+			t.Errorf("%s: %v", query, err)
+		}
+	}
+}
+
 // scenario is a way to run all queries at once.
 type scenario struct {
 	name                string
@@ -110,7 +125,7 @@ func (s scenario) test(t *testing.T, binary string, load workload) {
 	check(t, f.writeSide(ctx))
 	s.run(ctx, t, w, f)
 
-	caughtUp := func() (bool, error) { return w.caughtUp(ctx) }
+	caughtUp := func() (bool, error) { return w.settled(ctx) }
 	check(t, launch.Poll(ctx, 500*time.Millisecond, caughtUp))
 	for _, query := range allQueries() {
 		t.Run(query, func(t *testing.T) {
@@ -120,7 +135,7 @@ func (s scenario) test(t *testing.T, binary string, load workload) {
 			if len(r.balance) < 2 {
 				t.Fatalf("the expected rows are trivial: %v", r.balance)
 			}
-			check(t, r.readUntil(ctx, func() (bool, error) { return r.got >= r.want, nil }))
+			check(t, r.readUntil(ctx, func() (bool, error) { return r.complete(), nil }))
 			check(t, r.verify(ctx, f))
 			t.Logf("%d rows", r.got)
 		})

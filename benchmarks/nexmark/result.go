@@ -18,11 +18,13 @@ type result struct {
 	want, got int
 	seals     int
 	balance   map[string]int // expected minus actual occurrences of each row; nil if rows are only counted
+	// current has the rows of each key, if the query updates them. Rows that are only counted are nil.
+	current map[string][][]byte
 }
 
 // openResult starts at the beginning of the output. The caller closes the client.
 func openResult(w workload, query string, brokers []string, compare bool) (*result, error) {
-	r := &result{query: query}
+	r := &result{query: query, current: map[string][][]byte{}}
 	if compare {
 		r.balance = map[string]int{}
 	}
@@ -62,6 +64,51 @@ func ofMarker(row []byte) bool {
 	return bytes.Contains(row, []byte(":9000000000")) || bytes.Contains(row, []byte(`"2025-03-`))
 }
 
+// rowsOf returns the rows in the value of a record. Wasmill writes the ranking of q19 as one list.
+func rowsOf(value []byte) (rows [][]byte) {
+	if value == nil || ofMarker(value) {
+		return nil
+	}
+	var ranking struct{ Top []json.RawMessage }
+	if !bytes.HasPrefix(value, []byte(`{"top":`)) || json.Unmarshal(value, &ranking) != nil {
+		return [][]byte{value}
+	}
+	for i, row := range ranking.Top {
+		rows = append(rows, fmt.Appendf(nil, `{"rank_number":%d,%s`, i+1, row[1:]))
+	}
+	return rows
+}
+
+// take applies a record of the output. A tombstone in the output of a query that only appends is a surplus row.
+func (r *result) take(record *kgo.Record) {
+	key := string(record.Key)
+	if key == sealKey {
+		r.seals++
+		return
+	}
+	rows := rowsOf(record.Value)
+	if updates(r.query) {
+		for _, row := range r.current[key] {
+			r.got--
+			r.add(row, 1)
+		}
+		if r.current[key] = rows; r.balance == nil {
+			clear(rows)
+		}
+	} else if record.Value == nil {
+		rows = [][]byte{nil}
+	}
+	for _, row := range rows {
+		r.got++
+		r.add(row, -1)
+	}
+}
+
+// complete reports whether all expected rows have been read. If updates are only counted, more of them may follow.
+func (r *result) complete() bool {
+	return r.got >= r.want && (!updates(r.query) || len(r.balance) == 0)
+}
+
 // readUntil reads until done returns true. It also calls done while no rows arrive.
 func (r *result) readUntil(ctx context.Context, done func() (bool, error)) error {
 	for {
@@ -71,14 +118,7 @@ func (r *result) readUntil(ctx context.Context, done func() (bool, error)) error
 		poll, cancel := context.WithTimeout(ctx, time.Second)
 		fetches := r.client.PollFetches(poll)
 		cancel()
-		fetches.EachRecord(func(record *kgo.Record) {
-			if record.Value == nil {
-				r.seals++
-			} else if !ofMarker(record.Value) {
-				r.got++
-				r.add(record.Value, -1)
-			}
-		})
+		fetches.EachRecord(r.take)
 		if err := fetches.Err(); ctx.Err() != nil || err != nil && !errors.Is(err, context.DeadlineExceeded) {
 			return errors.Join(err, ctx.Err(), r.difference())
 		}

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -65,7 +66,14 @@ func (b *benchmark) run(ctx context.Context, j job) (sample, error) {
 		return nil
 	})
 	work, working := errgroup.WithContext(ctx)
-	work.Go(func() error { return r.readUntil(working, func() (bool, error) { return r.got >= r.want, nil }) })
+	var processed atomic.Bool
+	work.Go(func() error {
+		err := r.readUntil(working, func() (bool, error) { return processed.Load() && r.got >= r.want, nil })
+		if err != nil {
+			return err
+		}
+		return r.verify(working, j.feed)
+	})
 	var processErr error
 	work.Go(func() (err error) {
 		defer func() { processErr = err }()
@@ -77,6 +85,7 @@ func (b *benchmark) run(ctx context.Context, j job) (sample, error) {
 			watchers.Go(func() error { return saveProfiles(ctx, watching.Done(), j.pprof, filepath.Join(b.profiles, j.query)) })
 		}
 		_, err = j.process(working, b.warm, b.load.events, written)
+		processed.Store(err == nil)
 		return err
 	})
 	if err = work.Wait(); processErr != nil && ctx.Err() != nil { // later, the time limit means that rows are missing
@@ -85,13 +94,13 @@ func (b *benchmark) run(ctx context.Context, j job) (sample, error) {
 	after := j.used()
 	stopWatching()
 	if err = errors.Join(err, watchers.Wait()); err != nil {
-		return sample{}, errors.Join(err, r.difference())
+		return sample{}, err
 	}
 	s := sample{cpu: after.cpu - before.cpu, compiler: max(0, after.compiler-before.compiler), peakBytes: peak, rows: r.want}
 	if s.cpu <= 0 {
 		return s, errors.New("no CPU time was measured; use Linux and more events")
 	}
-	return s, r.verify(ctx, j.feed)
+	return s, nil
 }
 
 // process writes a range of events and waits until the job has processed them. It returns the records written so far.
@@ -131,7 +140,7 @@ func (b *benchmark) measureWasmill(ctx context.Context, query, dir string) (_ sa
 		return sample{}, err
 	}
 	j.broker, j.pids = w.Brokers[0].Kafka, []int{w.Brokers[0].Pid()}
-	j.caughtUp = func(ctx context.Context, _ int) (bool, error) { return w.caughtUp(ctx) }
+	j.caughtUp = func(ctx context.Context, _ int) (bool, error) { return w.settled(ctx) }
 	s, err := b.run(ctx, j)
 	if err == nil {
 		_, err = w.caughtUp(ctx) // the last windows may have lost results

@@ -91,6 +91,17 @@ func (w *wasmill) caughtUp(ctx context.Context) (bool, error) {
 	return all, nil
 }
 
+// settled is caughtUp for chains of up to three derivations. A response can show a derivation as it was just before its
+// predecessor wrote the last results, so each response proves only one more step.
+func (w *wasmill) settled(ctx context.Context) (bool, error) {
+	for range 3 {
+		if ok, err := w.caughtUp(ctx); !ok || err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
 func lossOf(d client.Derivation) error {
 	switch a := d.Account; {
 	case d.Paused:

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -29,6 +30,17 @@ var (
 
 // sideTopic is the table of q13.
 const sideTopic = "side"
+
+var eventTopics = []string{"persons", "auctions", "bids"}
+
+// primaryKeys has the queries that update their results, each with the key of its table in Flink SQL.
+var primaryKeys = map[string]string{
+	"q4": "category", "q9": "id", "q15": "`day`", "q16": "channel, `day`", "q17": "auction, `day`",
+	"q18": "bidder, auction", "q19": "auction, rank_number",
+}
+
+// updates reports whether a record of a query's output replaces the earlier one with its key.
+func updates(query string) bool { return primaryKeys[query] != "" }
 
 // allQueries returns q0 to q22. A query's name is also that of its manifest and of its output topic.
 func allQueries() (names []string) {
@@ -55,11 +67,14 @@ func inputsOf(query string) ([]string, error) {
 	if err := yaml.Unmarshal(text, &manifest); err != nil {
 		return nil, err
 	}
-	first := manifest.Derivations[0]
-	if first.Topic != "" {
-		return []string{first.Topic}, nil
+	var read []string
+	for _, d := range manifest.Derivations {
+		read = append(read, d.Topic)
+		for _, input := range d.Inputs {
+			read = append(read, input.Topic)
+		}
 	}
-	return []string{first.Inputs[0].Topic, first.Inputs[1].Topic}, nil
+	return slices.DeleteFunc(slices.Clone(eventTopics), func(topic string) bool { return !slices.Contains(read, topic) }), nil
 }
 
 // workload is a sequence of events and the results that queries must have for it.

@@ -27,7 +27,7 @@ CREATE VIEW q1 AS SELECT auction, bidder, 0.908 * price AS price, date_time, ext
 CREATE VIEW q2 AS SELECT auction, price FROM bid WHERE auction % 123 = 0;
 
 CREATE VIEW q3 AS SELECT p.name, p.city, p.state, a.id
-FROM auction a JOIN person p ON a.seller = p.id AND abs(a.date_time - p.date_time) <= 10000
+FROM auction a JOIN person p ON a.seller = p.id
 WHERE a.category = 10 AND p.state IN ('or', 'id', 'ca');
 
 CREATE VIEW q4 AS SELECT category, sum(final) // count(*) AS price
@@ -125,11 +125,12 @@ FROM ranked_bid GROUP BY auction, day;
 CREATE VIEW q18 AS FROM bid
 QUALIFY row_number() OVER (PARTITION BY bidder, auction ORDER BY date_time DESC, price DESC) = 1;
 
-CREATE VIEW q19 AS FROM bid QUALIFY row_number() OVER (PARTITION BY auction ORDER BY price DESC, date_time) <= 10;
+CREATE VIEW q19 AS SELECT *, row_number() OVER (PARTITION BY auction ORDER BY price DESC, date_time) AS rank_number
+FROM bid QUALIFY rank_number <= 10;
 
 CREATE VIEW q20 AS SELECT b.*, item_name, description, initial_bid, reserve, a.date_time AS auction_date_time, expires,
     seller, category, a.extra AS auction_extra
-FROM bid b JOIN auction a ON b.auction = a.id AND abs(a.date_time - b.date_time) <= 10000
+FROM bid b JOIN auction a ON b.auction = a.id
 WHERE a.category = 10;
 
 CREATE VIEW q21 AS SELECT auction, bidder, price, channel,

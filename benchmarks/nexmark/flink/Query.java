@@ -5,6 +5,7 @@ import java.time.LocalDateTime;
 import java.time.ZoneOffset;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.stream.Collectors;
 import org.apache.flink.configuration.Configuration;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.ObjectMapper;
 import org.apache.flink.table.annotation.DataTypeHint;
@@ -12,7 +13,7 @@ import org.apache.flink.table.api.TableEnvironment;
 import org.apache.flink.table.functions.FunctionContext;
 import org.apache.flink.table.functions.ScalarFunction;
 
-/** Runs one query in a local Flink cluster: Query SQL NAME BROKER EVENT_FILE SETTING=VALUE... */
+/** Runs one query in a local Flink cluster: Query SQL NAME PRIMARY_KEY BROKER EVENT_FILE SETTING=VALUE... */
 public class Query {
     private static final Map<String, String> SOURCES = Map.of(
         "persons", "id BIGINT, name STRING, email_address STRING, credit_card STRING, city STRING, state STRING",
@@ -28,12 +29,11 @@ public class Query {
             'properties.isolation.level' = 'read_committed', 'properties.max.poll.records' = '5000')""";
 
     private static final String SINK = """
-        CREATE TABLE results
-        WITH ('connector' = 'kafka', 'topic' = '%1$s', 'format' = 'json', 'json.encode.decimal-as-plain-number' = 'true',
+        CREATE TABLE results %3$s
+        WITH (%4$s, 'topic' = '%1$s', 'value.format' = 'json', 'value.json.encode.decimal-as-plain-number' = 'true',
             'sink.delivery-guarantee' = 'exactly-once', 'sink.transactional-id-prefix' = '%1$s',
             'properties.bootstrap.servers' = '%2$s', 'properties.transaction.timeout.ms' = '900000',
-            'properties.batch.size' = '524288', 'properties.linger.ms' = '20')
-        AS SELECT * FROM %1$s""";
+            'properties.batch.size' = '524288', 'properties.linger.ms' = '20')""";
 
     public static void main(String[] args) {
         try {
@@ -49,23 +49,28 @@ public class Query {
     }
 
     private static void run(String[] args) throws Exception {
-        String sql = args[0], name = args[1], broker = args[2];
+        String sql = args[0], name = args[1], key = args[2], broker = args[3];
         Configuration settings = new Configuration();
-        for (int i = 4; i < args.length; i++) {
+        for (int i = 5; i < args.length; i++) {
             String[] setting = args[i].split("=", 2);
             settings.setString(setting[0], setting[1]);
         }
         TableEnvironment tables = TableEnvironment.create(settings);
         tables.createTemporarySystemFunction("millis", Millis.class);
         tables.createTemporarySystemFunction("count_char", CountChar.class);
-        tables.createTemporarySystemFunction("side_value", new SideValue(args[3]));
+        tables.createTemporarySystemFunction("side_value", new SideValue(args[4]));
         SOURCES.forEach((topic, columns) -> tables.executeSql(SOURCE.formatted(topic, columns, broker, name)));
         for (String statement : sql.split(";\n")) {
             if (!statement.contains("CREATE VIEW q") || statement.contains("CREATE VIEW " + name + " ")) {
                 tables.executeSql(statement);
             }
         }
-        tables.executeSql(SINK.formatted(name, broker)).await();
+        String columns = tables.from(name).getResolvedSchema().getColumns().stream()
+            .map(column -> "`" + column.getName() + "` " + column.getDataType())
+            .collect(Collectors.joining(", ", "(", key.isEmpty() ? ")" : ", PRIMARY KEY (" + key + ") NOT ENFORCED)"));
+        String connector = key.isEmpty() ? "'connector' = 'kafka'" : "'connector' = 'upsert-kafka', 'key.format' = 'json'";
+        tables.executeSql(SINK.formatted(name, broker, columns, connector));
+        tables.executeSql("INSERT INTO results SELECT * FROM " + name).await();
     }
 
     /** Converts a time to Unix milliseconds. */

@@ -7,20 +7,14 @@ CREATE VIEW q1 AS SELECT auction, bidder, 0.908 * price AS price, date_time, ext
 CREATE VIEW q2 AS SELECT auction, price FROM bids WHERE MOD(auction, 123) = 0;
 
 CREATE VIEW q3 AS SELECT p.name, p.city, p.state, a.id
-FROM auctions a JOIN persons p ON a.seller = p.id AND p.ts BETWEEN a.ts - INTERVAL '10' SECOND AND a.ts + INTERVAL '10' SECOND
+FROM auctions a JOIN persons p ON a.seller = p.id
 WHERE a.category = 10 AND p.state IN ('or', 'id', 'ca');
 
--- A valid bid has the time of its auction, so that all bids of an auction are in one window.
-CREATE VIEW valid_bids AS SELECT a.*, b.auction, b.bidder, b.price, b.date_time AS bid_date_time, b.extra AS bid_extra
-FROM auctions a JOIN bids b ON a.id = b.auction AND b.ts BETWEEN a.ts AND a.ts + INTERVAL '20' SECOND
-WHERE b.date_time <= a.expires;
-
-CREATE VIEW q4 AS WITH winners AS (
-    SELECT category, MAX(price) AS price, window_time AS ts
-    FROM TUMBLE(TABLE valid_bids, DESCRIPTOR(ts), INTERVAL '10' SECOND)
-    GROUP BY id, category, window_start, window_end, window_time)
-SELECT category, AVG(price) AS price FROM TUMBLE(TABLE winners, DESCRIPTOR(ts), INTERVAL '7' DAY)
-GROUP BY category, window_start, window_end;
+CREATE VIEW q4 AS SELECT category, AVG(price) AS price FROM (
+    SELECT a.category, MAX(b.price) AS price
+    FROM auctions a JOIN bids b ON a.id = b.auction AND b.date_time BETWEEN a.date_time AND a.expires
+    GROUP BY a.id, a.category)
+GROUP BY category;
 
 CREATE VIEW q5 AS WITH counts AS (
     SELECT auction, COUNT(*) AS num, window_start, window_end
@@ -29,6 +23,11 @@ CREATE VIEW q5 AS WITH counts AS (
 SELECT auction, num
 FROM counts c JOIN (SELECT MAX(num) AS most, window_start, window_end FROM counts GROUP BY window_start, window_end) m
     ON c.window_start = m.window_start AND c.window_end = m.window_end AND num = most;
+
+-- A valid bid has the time of its auction, so that all bids of an auction are in one window.
+CREATE VIEW valid_bids AS SELECT a.id, a.seller, a.ts, b.price, b.date_time AS bid_date_time
+FROM auctions a JOIN bids b ON a.id = b.auction AND b.ts BETWEEN a.ts AND a.ts + INTERVAL '20' SECOND
+WHERE b.date_time <= a.expires;
 
 CREATE VIEW q6 AS WITH winners AS (
     SELECT id, seller, price, bid_date_time, window_time AS ts FROM (
@@ -59,8 +58,9 @@ ON id = seller AND p.window_start = a.window_start AND p.window_end = a.window_e
 CREATE VIEW q9 AS SELECT id, item_name, description, initial_bid, reserve, date_time, expires, seller, category, extra,
     auction, bidder, price, bid_date_time, bid_extra
 FROM (
-    SELECT *, ROW_NUMBER() OVER (PARTITION BY window_start, window_end, id ORDER BY price DESC, bid_date_time) AS n
-    FROM TUMBLE(TABLE valid_bids, DESCRIPTOR(ts), INTERVAL '10' SECOND))
+    SELECT a.*, b.auction, b.bidder, b.price, b.date_time AS bid_date_time, b.extra AS bid_extra,
+        ROW_NUMBER() OVER (PARTITION BY a.id ORDER BY b.price DESC, b.date_time) AS n
+    FROM auctions a JOIN bids b ON a.id = b.auction AND b.date_time BETWEEN a.date_time AND a.expires)
 WHERE n = 1;
 
 CREATE VIEW q10 AS SELECT auction, bidder, price, date_time, extra,
@@ -84,10 +84,11 @@ CREATE VIEW q14 AS SELECT auction, bidder, 0.908 * price AS price,
     date_time, extra, count_char(extra, 'c') AS c_counts
 FROM bids WHERE 0.908 * price > 1000000 AND 0.908 * price < 50000000;
 
-CREATE VIEW daily_bids AS SELECT *, CASE WHEN price < 10000 THEN 1 WHEN price < 1000000 THEN 2 ELSE 3 END AS band
-FROM TUMBLE(TABLE bids, DESCRIPTOR(ts), INTERVAL '1' DAY);
+CREATE VIEW daily_bids AS SELECT *, DATE_FORMAT(ts, 'yyyy-MM-dd') AS `day`,
+    CASE WHEN price < 10000 THEN 1 WHEN price < 1000000 THEN 2 ELSE 3 END AS band
+FROM bids;
 
-CREATE VIEW q15 AS SELECT DATE_FORMAT(window_start, 'yyyy-MM-dd') AS `day`,
+CREATE VIEW q15 AS SELECT `day`,
     COUNT(*) AS total_bids,
     COUNT(*) FILTER (WHERE band = 1) AS rank1_bids,
     COUNT(*) FILTER (WHERE band = 2) AS rank2_bids,
@@ -100,9 +101,9 @@ CREATE VIEW q15 AS SELECT DATE_FORMAT(window_start, 'yyyy-MM-dd') AS `day`,
     COUNT(DISTINCT auction) FILTER (WHERE band = 1) AS rank1_auctions,
     COUNT(DISTINCT auction) FILTER (WHERE band = 2) AS rank2_auctions,
     COUNT(DISTINCT auction) FILTER (WHERE band = 3) AS rank3_auctions
-FROM daily_bids GROUP BY window_start, window_end;
+FROM daily_bids GROUP BY `day`;
 
-CREATE VIEW q16 AS SELECT channel, DATE_FORMAT(window_start, 'yyyy-MM-dd') AS `day`,
+CREATE VIEW q16 AS SELECT channel, `day`,
     DATE_FORMAT(TO_TIMESTAMP_LTZ(MAX(date_time), 3), 'HH:mm') AS `minute`,
     COUNT(*) AS total_bids,
     COUNT(*) FILTER (WHERE band = 1) AS rank1_bids,
@@ -116,29 +117,27 @@ CREATE VIEW q16 AS SELECT channel, DATE_FORMAT(window_start, 'yyyy-MM-dd') AS `d
     COUNT(DISTINCT auction) FILTER (WHERE band = 1) AS rank1_auctions,
     COUNT(DISTINCT auction) FILTER (WHERE band = 2) AS rank2_auctions,
     COUNT(DISTINCT auction) FILTER (WHERE band = 3) AS rank3_auctions
-FROM daily_bids GROUP BY channel, window_start, window_end;
+FROM daily_bids GROUP BY channel, `day`;
 
-CREATE VIEW q17 AS SELECT auction, DATE_FORMAT(window_start, 'yyyy-MM-dd') AS `day`,
+CREATE VIEW q17 AS SELECT auction, `day`,
     COUNT(*) AS total_bids,
     COUNT(*) FILTER (WHERE band = 1) AS rank1_bids,
     COUNT(*) FILTER (WHERE band = 2) AS rank2_bids,
     COUNT(*) FILTER (WHERE band = 3) AS rank3_bids,
     MIN(price) AS min_price, MAX(price) AS max_price, AVG(price) AS avg_price, SUM(price) AS sum_price
-FROM daily_bids GROUP BY auction, window_start, window_end;
+FROM daily_bids GROUP BY auction, `day`;
 
 CREATE VIEW q18 AS SELECT auction, bidder, price, channel, url, date_time, extra FROM (
-    SELECT *, ROW_NUMBER() OVER (PARTITION BY window_start, window_end, bidder, auction ORDER BY date_time DESC, price DESC) AS n
-    FROM TUMBLE(TABLE bids, DESCRIPTOR(ts), INTERVAL '7' DAY))
+    SELECT *, ROW_NUMBER() OVER (PARTITION BY bidder, auction ORDER BY date_time DESC, price DESC) AS n FROM bids)
 WHERE n = 1;
 
-CREATE VIEW q19 AS SELECT auction, bidder, price, channel, url, date_time, extra FROM (
-    SELECT *, ROW_NUMBER() OVER (PARTITION BY window_start, window_end, auction ORDER BY price DESC, date_time) AS n
-    FROM TUMBLE(TABLE bids, DESCRIPTOR(ts), INTERVAL '7' DAY))
-WHERE n <= 10;
+CREATE VIEW q19 AS SELECT auction, bidder, price, channel, url, date_time, extra, rank_number FROM (
+    SELECT *, ROW_NUMBER() OVER (PARTITION BY auction ORDER BY price DESC, date_time) AS rank_number FROM bids)
+WHERE rank_number <= 10;
 
 CREATE VIEW q20 AS SELECT auction, bidder, price, channel, url, b.date_time, b.extra, item_name, description, initial_bid,
     reserve, a.date_time AS auction_date_time, expires, seller, category, a.extra AS auction_extra
-FROM bids b JOIN auctions a ON b.auction = a.id AND b.ts BETWEEN a.ts - INTERVAL '10' SECOND AND a.ts + INTERVAL '10' SECOND
+FROM bids b JOIN auctions a ON b.auction = a.id
 WHERE a.category = 10;
 
 CREATE VIEW q21 AS SELECT * FROM (

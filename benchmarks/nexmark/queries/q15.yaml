@@ -1,30 +1,27 @@
-# Bidding statistics: the bids, bidders and auctions of each day, in three price ranges. Bids have no key, so they
-# form one group.
+# Bidding statistics: the bids, bidders and auctions of each day, in three price ranges.
 topics:
-  - {name: q15, partitions: "${partitions:-1}", config: {retention.ms: -1}}
+  - {name: q15, partitions: "${partitions:-1}", config: {cleanup.policy: compact}}
 
 derivations:
   - name: q15
     topic: bids
     output: q15
-    idle_timeout_ms: -1
     stages:
       - module: compute
         config:
+          key: formatTime(value.date_time, '%Y-%m-%d')
           value:
             bidder: value.bidder
             auction: value.auction
             rank: if(value.price < 10000, 1, value.price < 1000000, 2, 3)
       - module: aggregate
         config:
-          size: 1d
-          grace: 0s
           distinct: [bidder, auction]
           subtotals: {by: rank, values: [1, 2, 3], distinct: [bidder, auction]}
       - module: compute
         config:
           value:
-            day: formatTime(value.start, '%Y-%m-%d')
+            day: key
             total_bids: value.count
             rank1_bids: value.subtotals['1'].count
             rank2_bids: value.subtotals['2'].count

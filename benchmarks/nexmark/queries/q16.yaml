@@ -1,16 +1,15 @@
 # Channel statistics: the bids, bidders and auctions of each channel and day, in three price ranges.
 topics:
-  - {name: q16, partitions: "${partitions:-1}", config: {retention.ms: -1}}
+  - {name: q16, partitions: "${partitions:-1}", config: {cleanup.policy: compact}}
 
 derivations:
   - name: q16
     topic: bids
     output: q16
-    idle_timeout_ms: -1
     stages:
       - module: compute
         config:
-          key: value.channel
+          key: [value.channel, "formatTime(value.date_time, '%Y-%m-%d')"]
           value:
             date_time: value.date_time
             bidder: value.bidder
@@ -18,16 +17,14 @@ derivations:
             rank: if(value.price < 10000, 1, value.price < 1000000, 2, 3)
       - module: aggregate
         config:
-          size: 1d
-          grace: 0s
           distinct: [bidder, auction]
           subtotals: {by: rank, values: [1, 2, 3], distinct: [bidder, auction]}
           last: [date_time]
       - module: compute
         config:
           value:
-            channel: key
-            day: formatTime(value.start, '%Y-%m-%d')
+            channel: splitPart(key, ':', 0)
+            day: splitPart(key, ':', 1)
             minute: formatTime(value.last.date_time, '%H:%M')
             total_bids: value.count
             rank1_bids: value.subtotals['1'].count

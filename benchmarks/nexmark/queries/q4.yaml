@@ -1,34 +1,36 @@
 # Average price for a category: the mean of the winning bids.
 topics:
-  - {name: q4-winners, partitions: "${partitions:-1}", config: {retention.ms: -1}}
-  - {name: q4, partitions: "${partitions:-1}", config: {retention.ms: -1}}
+  - {name: q4-auctions, partitions: "${partitions:-1}", config: {cleanup.policy: compact}}
+  - {name: q4-winners, partitions: "${partitions:-1}", config: {cleanup.policy: compact}}
+  - {name: q4, partitions: "${partitions:-1}", config: {cleanup.policy: compact}}
 
 derivations:
-  - name: q4-winners
-    inputs:
-      - {topic: auctions, key: value.id}
-      - {topic: bids, key: value.auction}
-    output: q4-winners
-    idle_timeout_ms: -1
+  - name: q4-auctions
+    topic: auctions
+    output: q4-auctions
     stages:
-      - {module: compute, config: {remove: [item_name, description, initial_bid, reserve, seller, bidder, channel, url, date_time, extra]}}
-      - {module: join, config: {after: 20s, max_lag: 0s, unique: auctions}}
-      - module: filter
-        config:
-          keep: timestamp <= value.auctions.expires
-      # The bids of an auction are less than 20 seconds apart, so they form one session.
-      - {module: aggregate, config: {gap: 20s, grace: 0s, fields: [bids.price], first: [auctions.category]}}
+      - module: compute
+        config: {key: value.id, value: {category: value.category, opens: value.date_time, expires: value.expires}}
+  - name: q4-winners
+    topic: bids
+    output: q4-winners
+    reads: rows # a bid can arrive before its auction
+    stages:
+      - {module: compute, config: {value: {auction: value.auction, price: value.price, date_time: value.date_time}}}
+      - {module: lookup, config: {table: q4-auctions, key: value.auction, fields: [category, opens, expires], missing: drop}}
+      - {module: filter, config: {keep: value.date_time >= value.opens and value.date_time <= value.expires}}
+      - {module: compute, config: {key: [value.category, value.auction], value: {price: value.price}}}
+      - {module: aggregate, config: {fields: [price]}}
       - module: compute
         config:
           value:
-            category: value.first['auctions.category']
-            price: value.fields['bids.price'].max
+            category: number(splitPart(key, ':', 0))
+            price: value.fields.price.max
   - name: q4
     topic: q4-winners
     output: q4
-    idle_timeout_ms: -1
     stages:
-      - {module: aggregate, config: {by: value.category, size: 7d, grace: 0s, fields: [price]}}
+      - {module: aggregate, config: {by: value.category, fields: [price], extremes: false}}
       - module: compute
         config:
           value:

@@ -1,38 +1,41 @@
 # Winning bids: each auction with its highest valid bid, or the earliest of several.
 topics:
-  - {name: q9, partitions: "${partitions:-1}", config: {retention.ms: -1}}
+  - {name: q9-auctions, partitions: "${partitions:-1}", config: {cleanup.policy: compact}}
+  - {name: q9, partitions: "${partitions:-1}", config: {cleanup.policy: compact}}
 
 derivations:
+  - name: q9-auctions
+    topic: auctions
+    output: q9-auctions
+    stages:
+      - {module: rekey, config: {fields: [id]}}
   - name: q9
-    inputs:
-      - {topic: auctions, key: value.id}
-      - {topic: bids, key: value.auction}
+    topic: bids
     output: q9
-    idle_timeout_ms: -1
+    reads: rows # a bid can arrive before its auction
     stages:
       - {module: compute, config: {remove: [channel, url]}}
-      - {module: join, config: {after: 20s, max_lag: 0s, unique: auctions}}
-      - module: filter
-        config:
-          keep: timestamp <= value.auctions.expires
-      # The bids of an auction are less than 20 seconds apart, so they form one session.
-      - {module: aggregate, config: {gap: 20s, grace: 0s, top_records: 1, rank_by: [value.bids.price, timestamp asc]}}
+      - module: lookup
+        config: {table: q9-auctions, key: value.auction, fields: {opens: date_time, expires: expires}, missing: drop}
+      - {module: filter, config: {keep: value.date_time >= value.opens and value.date_time <= value.expires}}
+      - {module: aggregate, config: {by: value.auction, top_records: 1, rank_by: [value.price, timestamp asc]}}
       - {module: split, config: {field: top}}
+      - {module: lookup, config: {table: q9-auctions, key: value.auction, into: a, missing: drop}}
       - module: compute
         config:
           value:
-            id: value.auctions.id
-            item_name: value.auctions.item_name
-            description: value.auctions.description
-            initial_bid: value.auctions.initial_bid
-            reserve: value.auctions.reserve
-            date_time: value.auctions.date_time
-            expires: value.auctions.expires
-            seller: value.auctions.seller
-            category: value.auctions.category
-            extra: value.auctions.extra
-            auction: value.bids.auction
-            bidder: value.bids.bidder
-            price: value.bids.price
-            bid_date_time: value.bids.date_time
-            bid_extra: value.bids.extra
+            id: value.a.id
+            item_name: value.a.item_name
+            description: value.a.description
+            initial_bid: value.a.initial_bid
+            reserve: value.a.reserve
+            date_time: value.a.date_time
+            expires: value.a.expires
+            seller: value.a.seller
+            category: value.a.category
+            extra: value.a.extra
+            auction: value.auction
+            bidder: value.bidder
+            price: value.price
+            bid_date_time: value.date_time
+            bid_extra: value.extra
