@@ -21,7 +21,7 @@ func connectWorker(t *testing.T, c *cluster, settings ...string) (command []stri
 	t.Helper()
 	rest = "http://" + loopbackHost() + ":18083"
 	command = java("connect", "org.apache.kafka.connect.cli.ConnectDistributed", file(t, append([]string{
-		"bootstrap.servers="+c.servers, "group.id=workers", "listeners="+rest, "plugin.discovery=service_load",
+		"bootstrap.servers=" + c.servers, "group.id=workers", "listeners=" + rest, "plugin.discovery=service_load",
 		"key.converter=org.apache.kafka.connect.storage.StringConverter",
 		"value.converter=org.apache.kafka.connect.storage.StringConverter",
 		"config.storage.topic=connect-configs", "offset.storage.topic=connect-offsets",
