@@ -75,7 +75,7 @@ func Analyze(stages []Stage, rekeyed bool) (g metadata.Grouping, certain bool) {
 			}
 			g.Regroups, byKey, known = g.Regroups || regroups, true, false
 		}
-		if s.GetsRows && !keepAllKeys(stages[i:]) { // one partition decides between the groups that get the same key
+		if s.GetsRows && !KeepKeys(stages[i:]) { // one partition decides between the groups that get the same key
 			g.By, g.Regroups, certain = "", true, true
 		}
 		if !s.Is(builtin.EmitsState) && !s.keepsKeys() { // the key of their outputs is the group
@@ -96,19 +96,20 @@ func Order(stages []Stage, compacted, merged bool) (_ metadata.Grouping, ok bool
 	}
 	g := metadata.Grouping{Stage: len(stages), By: metadata.GroupByKey, Orders: true, Merged: merged}
 	routes := slices.IndexFunc(stages[keyed:], func(s Stage) bool { return s.RoutesRows })
-	if routes >= 0 && (!compacted || keepAllKeys(stages[keyed+routes:])) { // the output needs the partitions of its own keys
+	if routes >= 0 && (!compacted || KeepKeys(stages[keyed+routes:])) { // the output needs the partitions of its own keys
 		g.Stage = keyed + routes
 	}
 	if unique, _ := Analyze(stages, false); unique.Stateful { // one shuffle must serve its groups and the new keys
 		g.Stateful, g.Regroups, g.Stage = true, unique.Regroups, min(g.Stage, unique.Stage)
-		if g.By = unique.By; !keepAllKeys(stages[g.Stage:]) {
+		if g.By = unique.By; !KeepKeys(stages[g.Stage:]) {
 			g.By = ""
 		}
 	}
 	return g, PassesRows(stages) && (keyed > 0 || merged) && (compacted || routes >= 0)
 }
 
-func keepAllKeys(stages []Stage) bool {
+// KeepKeys reports whether each result of the stages has the key of their input.
+func KeepKeys(stages []Stage) bool {
 	return !slices.ContainsFunc(stages, func(s Stage) bool { return !s.keepsKeys() })
 }
 
@@ -129,17 +130,17 @@ func UsesTime(stages []Stage) bool {
 // CountsKeys reports whether the first stateful stage other than unique is an aggregate whose groups are the keys of the source.
 func CountsKeys(stages []Stage) bool {
 	at := slices.IndexFunc(stages, Stage.computes)
-	return at >= 0 && stages[at].Is(builtin.Aggregates) && stages[at].by() == metadata.GroupByKey && keepAllKeys(stages[:at])
+	return at >= 0 && stages[at].Is(builtin.Aggregates) && stages[at].by() == metadata.GroupByKey && KeepKeys(stages[:at])
 }
 
 // ComparesKeys reports whether unique gets the keys of the source, and no module of the user keeps state by their bytes.
 func ComparesKeys(stages []Stage) bool {
 	at := slices.IndexFunc(stages, func(s Stage) bool { return s.Stateful })
-	return at >= 0 && stages[at].Is(builtin.Deduplicates) && keepAllKeys(stages[:at]) &&
+	return at >= 0 && stages[at].Is(builtin.Deduplicates) && KeepKeys(stages[:at]) &&
 		!slices.ContainsFunc(stages, func(s Stage) bool { return s.Stateful && s.Is(builtin.Unknown) })
 }
 
 // GetsSourceKeys reports whether the stage at an index is a unique that gets the keys of the source.
 func GetsSourceKeys(stages []Stage, index int) bool {
-	return stages[index].Is(builtin.Deduplicates) && keepAllKeys(stages[:index])
+	return stages[index].Is(builtin.Deduplicates) && KeepKeys(stages[:index])
 }

@@ -39,11 +39,11 @@ func AnalyzeRows(stages []Stage) metadata.RowGrouping {
 	at := aggregateOf(stages)
 	g := metadata.RowGrouping{Stage: at, By: metadata.GroupByKey}
 	if at < len(stages) {
-		g.By, g.RekeysTotals = stages[at].by(), !keepAllKeys(stages[at+1:])
+		g.By, g.RekeysTotals = stages[at].by(), !KeepKeys(stages[at+1:])
 		if stages[at].RanksGroups || g.RekeysTotals { // one partition compares the groups, or resolves colliding keys
 			g.By = ""
 		}
 	}
-	g.KeepsKeys = g.By == metadata.GroupByKey && keepAllKeys(stages[:at])
+	g.KeepsKeys = g.By == metadata.GroupByKey && KeepKeys(stages[:at])
 	return g
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/stream/shuffle"
 )
 
 // markTotalsAsRows sets metadata.Stage.GetsRows in a derivation on events. A filter after a running total would otherwise leave
@@ -20,9 +21,8 @@ func (svc *Derivations) markTotalsAsRows(ctx context.Context, c *metadata.PutDer
 		return err
 	}
 	// New keys need a single partition, to which the totals of a stored derivation cannot move.
-	rekeys := slices.ContainsFunc(d.stages[at:], func(s describedStage) bool { return s.ChangesKeys && !s.KeepsKeys })
 	old := g.Image.Derivation(c.Name)
-	c.Stages[at].GetsRows = !rekeys || old == nil || !old.KeepsState(g.Image) || hasOneState(g.Image, old)
+	c.Stages[at].GetsRows = shuffle.KeepKeys(traitsOf(d.stages[at:])) || old == nil || !old.KeepsState(g.Image) || hasOneState(g.Image, old)
 	return nil
 }
 
