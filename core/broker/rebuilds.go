@@ -17,7 +17,7 @@ func (a *assembly) composeRebuilds(shares *catalog.GuestShares) {
 	a.rebuilds = &rebuild.Driver{
 		ID: a.id, Meta: a.meta, Changes: a.changes, Drains: a.deployments.Drains, Log: a.lookups.Log,
 		Topics: produce.Inbound{Destinations: a.writer.Destinations, Guests: shares}, Store: a.stateStore, Unpack: shares.Unpack, Logger: a.logger,
-		Begin: a.derivations.RebuildAgain,
+		Begin: a.derivations.RebuildAgain, Loader: a.loader,
 	}
 }
 

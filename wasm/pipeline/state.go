@@ -50,6 +50,16 @@ type State struct {
 	Retimed bool
 }
 
+// Compared returns the entry of Keys for a key, or else the key.
+func (s *State) Compared(key []byte) []byte {
+	if s.Keys != nil {
+		if other, found := (*s.Keys)[string(key)]; found {
+			return other
+		}
+	}
+	return key
+}
+
 // compared returns the input of a call of a stage with StageSpec.ComparesKeys.
 func (s *State) compared(input []record.Record) []record.Record {
 	if s.Keys == nil {

@@ -14,7 +14,7 @@ import (
 // unifyKeys keeps another spelling or schema of a key from splitting its state. The derivation notes the spelling of the first key
 // that it reads, and rewrites other keys in that one; see metadata.Derivation.KeyFormat. Producers choose partitions by the bytes of
 // a key, so a rewritten key is misplaced. unique passes its records on, so only the stage and the repartitioning get the rewritten keys.
-// Plain values in place of the first spelling would turn Avro and Debezium keys into text.
+// On rows, the rewritten key identifies the row. Plain values in place of the first spelling would turn Avro and Debezium keys into text.
 //
 // It returns what must be proposed before the task derives the batch, or nil. input is the index of the batch's input.
 func (s *segment) unifyKeys(ctx context.Context, records []record.Record, batch record.Batch, input int) (*metadata.NoteStrays, error) {
@@ -24,9 +24,6 @@ func (s *segment) unifyKeys(ctx context.Context, records []record.Record, batch 
 		s.state.Keys = &s.compared
 	}
 	if !by.ComparesKeys && (!by.CountsKeys || t.Meta.IsTail()) || t.options.NoteStrays == nil || batch.IsControl() {
-		return nil, nil
-	}
-	if by.Rows && !t.groups.checksRecords() { // package rows matches the spellings within a partition
 		return nil, nil
 	}
 	image := t.Image()

@@ -22,10 +22,14 @@ type version struct {
 	value            []byte // nil for a tombstone
 }
 
-// newerThan compares versions in different partitions. A replay repeats timestamps, so they can be equal.
+// newerThan compares versions in different partitions. A replay repeats timestamps, so they can be equal. A row then
+// beats a tombstone, because a row that moves to another spelling or partition leaves one with its own timestamp behind.
 func (v *version) newerThan(other *version) bool {
-	return cmp.Or(cmp.Compare(v.generation, other.generation), cmp.Compare(v.timestamp, other.timestamp),
-		cmp.Compare(v.home, other.home), cmp.Compare(v.partition, other.partition)) > 0
+	order := cmp.Or(cmp.Compare(v.generation, other.generation), cmp.Compare(v.timestamp, other.timestamp))
+	if order == 0 && (v.value == nil) != (other.value == nil) {
+		return other.value == nil
+	}
+	return cmp.Or(order, cmp.Compare(v.home, other.home), cmp.Compare(v.partition, other.partition)) > 0
 }
 
 // logStarts has the log start offset of each partition. Versions before it were purged or have expired.

@@ -19,6 +19,7 @@ import (
 const (
 	flagFinal     = 1 << iota // see change.final
 	flagVersioned             // the version follows the id
+	flagDeletes               // see version.deletes
 )
 
 // assign chooses the partition of each result.
@@ -97,6 +98,9 @@ func (r *run) encodeList(c *change, partition int32) []byte {
 		r.bytes[from] |= flagFinal
 	} else if r.position.Partitions == 1 {
 		r.bytes[from] |= flagVersioned
+		if c.row.Value == nil {
+			r.bytes[from] |= flagDeletes
+		}
 		r.bytes = c.origin.append(r.bytes)
 	}
 	for _, res := range c.results {
@@ -118,7 +122,7 @@ func (r *run) receive() error {
 		f := r.store.fields(r.in.Records[i].Value)
 		flags, first := f.byte(), len(p.results)
 		c := change{source: i, row: r.in.Records[i], origin: origin{id: f.id()}, final: flags&flagFinal != 0}
-		if flags&flagVersioned != 0 && !r.admit(&c, f.version()) {
+		if flags&flagVersioned != 0 && !r.admit(&c, f.version(), flags&flagDeletes != 0) {
 			continue
 		}
 		for f.more() {
@@ -132,13 +136,19 @@ func (r *run) receive() error {
 }
 
 // admit notes the next version of a row, unless a newer one has overtaken it.
-func (r *run) admit(c *change, next version) bool {
+func (r *run) admit(c *change, next version, deletes bool) bool {
 	e := r.store.entry(c)
-	if f := r.store.fields(e.sections[sectionVersion]); f.more() && f.version().overtakes(next) {
-		return false
+	if f := r.store.fields(e.sections[sectionVersion]); f.more() {
+		last := f.version()
+		last.deletes, next.deletes = f.more(), deletes
+		if last.overtakes(next) {
+			return false
+		}
 	}
 	from := len(r.bytes)
-	r.bytes = next.append(r.bytes)
+	if r.bytes = next.append(r.bytes); deletes {
+		r.bytes = append(r.bytes, 1)
+	}
 	e.set(sectionVersion, r.keep(from))
 	return true
 }

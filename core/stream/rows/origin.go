@@ -45,19 +45,29 @@ type version struct {
 	partition  int32
 	generation int32 // metadata.Topic.Generation
 	timestamp  int64
+	deletes    bool // it is a tombstone; only lists and sectionVersion have this
 }
 
 // overtakes reports whether v is newer than a version that arrives after it. The records of one partition arrive in order.
+// The order is that of package lookup: a row that moves leaves a tombstone with its own timestamp behind.
 func (v version) overtakes(next version) bool {
-	return v.partition != next.partition &&
-		cmp.Or(cmp.Compare(v.generation, next.generation), cmp.Compare(v.timestamp, next.timestamp), cmp.Compare(v.partition, next.partition)) > 0
+	order := cmp.Or(cmp.Compare(v.generation, next.generation), cmp.Compare(v.timestamp, next.timestamp))
+	switch {
+	case v.partition == next.partition:
+		return false
+	case order == 0 && v.deletes != next.deletes:
+		return next.deletes
+	}
+	return cmp.Or(order, cmp.Compare(v.partition, next.partition)) > 0
 }
 
 func (v version) append(dst []byte) []byte {
 	return appendInt(appendInt(appendInt(dst, int64(v.partition)), int64(v.generation)), v.timestamp)
 }
 
-func (f *fields) version() version { return version{int32(f.int()), int32(f.int()), f.int()} }
+func (f *fields) version() version {
+	return version{partition: int32(f.int()), generation: int32(f.int()), timestamp: f.int()}
+}
 
 // read makes a change of each input record. The spellings of a key are one row, and a record without a key is a row of its own.
 func (r *run) read() error {
@@ -68,7 +78,8 @@ func (r *run) read() error {
 	for i := range r.in.Records {
 		rec, offset := &r.in.Records[i], r.offsetOf(i)
 		name = binary.AppendUvarint(name[:0], uint64(r.Input))
-		decoded, err := keys.JSON(rec.Key)
+		key := r.state.Compared(rec.Key)
+		decoded, err := keys.JSON(key)
 		switch {
 		case err != nil:
 			return err
@@ -77,7 +88,7 @@ func (r *run) read() error {
 		case decoded != nil: // the name of its only field can change with the schema
 			name = append(appendNullable(name, []byte{}), normalizer.Normalize(decoded, nil).Text...)
 		default:
-			k := normalizer.Normalize(rec.Key, nil)
+			k := normalizer.Normalize(key, nil)
 			name = append(appendNullable(name, append([]byte{}, k.Member...)), k.Text...)
 		}
 		c := change{source: i, row: *rec, final: rec.Key == nil}

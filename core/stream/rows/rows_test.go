@@ -213,6 +213,19 @@ func TestASingleTailKeepsTheNewestVersionOfARow(t *testing.T) {
 	}
 }
 
+func TestARowThatMovesBeatsItsTombstone(t *testing.T) {
+	head, tail := newHeadAndTail(t)
+	to, from := newTask(t, head), newTask(t, head)
+	from.number = 1
+	old, removal, moved := from.send(1, `a={"g":"x","n":1}`), from.send(2, `a`), to.send(2, `a={"g":"y","n":2}`)
+	for _, lists := range [][]record.Record{{old, removal, moved}, {old, moved, removal}, {moved, old, removal}} {
+		rows := map[string]string{}
+		if fold(rows, newTask(t, tail).run(lists...)); !maps.Equal(rows, map[string]string{"y": "2"}) {
+			t.Errorf("the totals are %q", rows)
+		}
+	}
+}
+
 func TestStoredForms(t *testing.T) {
 	k := newTask(t, newStep(t, memoryTable{"x": "1"}, addRow, `compute {"key":"value.g","value":"1"}`))
 	k.run(rowsOf(`a={"g":"x"}`, `b={"g":"x"}`)...)

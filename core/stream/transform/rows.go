@@ -78,6 +78,17 @@ func totalsStep(spec Spec, c compiled) *rows.Step {
 	return &rows.Step{Stages: c.run, Events: true, Aggregate: at - 1, Output: spec.Output, KeepsGroups: c.steps[from+at:].keepKeys()}
 }
 
+// KeyJSON returns a key of a topic as JSON if it has a schema, and otherwise nil.
+func (l *Loader) KeyJSON(ctx context.Context, topic string, key []byte) ([]byte, error) {
+	session := l.schemas.Begin(ctx)
+	defer session.Close()
+	text, err := session.KeyJSON(nil, key, func() string { return keySubject(l.Image(), topic) })
+	if err != nil {
+		return nil, runError(err)
+	}
+	return text, nil
+}
+
 // rowKeys implements rows.Keys.
 type rowKeys struct {
 	*serde.Session

@@ -31,7 +31,7 @@ type Partitioning struct {
 	Output string
 	// Head is metadata.Shuffle.Head, or 0 unless the pipeline is a step of a repartitioned derivation.
 	Head uint64
-	// Rows is Spec.Rows. Only KeepsPlaces, ComparesKeys and the fields about the shuffle are set with it.
+	// Rows is Spec.Rows. Only KeepsPlaces, CountsKeys, ComparesKeys and the fields about the shuffle are set with it.
 	Rows bool
 	// Rekeys and Aggregates say that a stage has the role builtin.SetsKeys or builtin.Aggregates.
 	Rekeys, Aggregates bool
@@ -82,8 +82,9 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec, all steps) (_ *P
 		p.OnlyClosedWindows = all[i].timing().OnlyTimers
 	}
 	if p.CountsKeys = shuffle.CountsKeys(stages); spec.Rows { // package rows has its own rules for keys, and none for time
-		p = &Partitioning{Output: spec.Output, Rows: true, KeepsPlaces: spec.Shuffle == nil && all.keepKeys() && !p.Aggregates}
-		p.ComparesKeys = !spec.Tail // a new spelling of a key may have moved it to another partition
+		keepsPlaces := spec.Shuffle == nil && all.keepKeys() && !p.Aggregates
+		p = &Partitioning{Output: spec.Output, Rows: true, KeepsPlaces: keepsPlaces, CountsKeys: p.CountsKeys}
+		p.ComparesKeys = !spec.Tail // the spellings of a key are one row
 	}
 	if spec.Shuffle == nil {
 		return p, nil

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/stream/resume"
 	"github.com/wasmill/wasmill/core/stream/statestore"
@@ -33,8 +35,9 @@ const pageBytes = 2 << 20
 //
 //	'k'  u32 length  identity  u32 partition  u8 side  u64 serial
 //
-// The identity is the key of a row, or the source position of a dead letter. The serial is 0, except that it keeps the letters
-// of a split record apart. The value is a batch with the record. A stored row has a digest in place of its value and headers.
+// The identity is shared by all spellings of a row's key, and the serial is a hash of the spelling. For a dead letter, they are its
+// source position and a counter. The value is that counter (u64), and a batch with the record. A stored row has a digest in place of
+// its value and headers.
 const (
 	firstEntry, pastEntries = "k", "l"
 	suffixBytes             = 4 + 1 + 8
@@ -43,6 +46,7 @@ const (
 // comparison finds the records that make an output equal to its stand-in. It keeps both on disk, sorted by identity.
 type comparison struct {
 	store *statestore.Copy
+	keys  identities
 	// lettersOf is the name of a derivation if its dead letters are compared, and not rows.
 	lettersOf string
 	// keepsOthers keeps the stored rows of which the stand-in has no record, because they may belong to other writers.
@@ -58,19 +62,23 @@ type comparison struct {
 	decoder    *record.Decoder
 }
 
-func newComparison(store *statestore.Copy) *comparison {
-	return &comparison{store: store, batch: store.NewBatch(), decoder: record.NewDecoder(record.Limits{})}
+func newComparison(store *statestore.Copy, keys identities) *comparison {
+	return &comparison{store: store, keys: keys, batch: store.NewBatch(), decoder: record.NewDecoder(record.Limits{})}
 }
 
 // add takes the next record of a partition. foreign marks a stored row that a producer may have written.
 func (c *comparison) add(ctx context.Context, to side, number int32, r record.Record, foreign bool) (err error) {
-	identity, serial := r.Key, uint64(0)
+	c.serial++
+	var identity []byte
+	serial := c.serial
 	if c.lettersOf != "" {
-		c.serial++
-		identity, serial = c.originOf(&r), c.serial
+		identity = c.originOf(&r)
+	} else if r.Key != nil {
+		identity, err = c.keys.of(ctx, r.Key)
+		serial = xxhash.Sum64(r.Key)
 	}
-	if identity == nil {
-		return nil
+	if identity == nil || err != nil {
+		return err
 	}
 	c.key = append(binary.BigEndian.AppendUint32(append(c.key[:0], firstEntry...), uint32(len(identity))), identity...)
 	c.key = binary.BigEndian.AppendUint64(append(binary.BigEndian.AppendUint32(c.key, uint32(number)), byte(to)), serial)
@@ -81,7 +89,7 @@ func (c *comparison) add(ctx context.Context, to side, number int32, r record.Re
 	}
 	c.builder.Reset(record.BuilderOptions{})
 	c.builder.Append(r)
-	if c.value, err = c.builder.Build(c.value[:0]); err != nil {
+	if c.value, err = c.builder.Build(binary.BigEndian.AppendUint64(c.value[:0], c.serial)); err != nil {
 		return err
 	}
 	c.batch.Set(c.key, c.value)
@@ -132,77 +140,114 @@ func digest(r *record.Record) []byte {
 	return sum.Sum(nil)
 }
 
-// entry is the last record with an identity in one partition of one side.
+// entry is the last record with a key in one partition of one side.
 type entry struct {
 	record.Record
 	number int32
 	side   side
+	serial uint64 // grows with the offset
+}
+
+func (e entry) sharesPlace(other entry) bool {
+	return e.number == other.number && bytes.Equal(e.Key, other.Key)
 }
 
 // changes emits the records to append for one page of identities. It returns where the next page begins, or "" after the last.
 func (c *comparison) changes(from string, now time.Time, emit func(number int32, r *record.Record) error) (next string, err error) {
 	var identity []byte
-	var group []entry
+	var entries group
 	read := 0
 	scanErr := c.store.Scan(from, pastEntries, func(key, value []byte) bool {
 		own, suffix := key[:len(key)-suffixBytes], key[len(key)-suffixBytes:]
 		if !bytes.Equal(own, identity) {
-			if err, group = c.compare(group, now, emit), group[:0]; err != nil || read >= pageBytes {
+			if err, entries = c.compare(entries, now, emit), entries[:0]; err != nil || read >= pageBytes {
 				next = string(own)
 				return false
 			}
 			identity = append(identity[:0], own...)
 		}
 		var records []record.Record
-		if records, err = c.decoder.Decode(bytes.Clone(value), nil); err != nil {
+		if records, err = c.decoder.Decode(bytes.Clone(value[8:]), nil); err != nil {
 			return false
 		}
-		e := entry{Record: records[0], number: int32(binary.BigEndian.Uint32(suffix)), side: side(suffix[4])}
+		e := entry{Record: records[0], number: int32(binary.BigEndian.Uint32(suffix)), side: side(suffix[4]), serial: binary.BigEndian.Uint64(value)}
 		e.Headers = slices.Clone(e.Headers) // the decoder reuses the slice
-		group, read = append(group, e), read+len(key)+len(value)
+		entries, read = append(entries, e), read+len(key)+len(value)
 		return true
 	})
 	if err = cmp.Or(scanErr, err); err != nil {
 		return "", err
 	}
-	return next, c.compare(group, now, emit)
+	return next, c.compare(entries, now, emit)
 }
 
-// compare emits the changes for the entries of one identity.
-func (c *comparison) compare(group []entry, now time.Time, emit func(int32, *record.Record) error) error {
-	has := func(s side, match func(entry) bool) bool {
-		return slices.ContainsFunc(group, func(e entry) bool { return e.side == s && match(e) })
-	}
-	anywhere := func(entry) bool { return true }
-	for _, e := range group {
-		rowHere := func(other entry) bool { return other.number == e.number && other.Value != nil }
-		var write bool
-		switch {
-		case c.lettersOf != "":
-			write = !has(stored, anywhere)
-		case e.Value == nil:
-		case e.side == rebuilt:
-			write = !has(stored, func(old entry) bool { return rowHere(old) && bytes.Equal(old.Value, digest(&e.Record)) })
-		case has(rebuilt, rowHere):
-		case has(rebuilt, anywhere) || !c.keepsOthers && len(e.Headers) == 0:
-			write, e.Record = true, tombstone(e.Key, group, now)
-		case !c.keepsOthers:
-			c.spared = true
+// group is the entries of one identity.
+type group []entry
+
+func (g group) has(s side, match func(entry) bool) bool {
+	return slices.ContainsFunc(g, func(e entry) bool { return e.side == s && match(e) })
+}
+
+// compare emits the changes for one identity, the tombstones first.
+func (c *comparison) compare(g group, now time.Time, emit func(int32, *record.Record) error) error {
+	var removed, written group
+	for _, e := range g {
+		if e.side == stored && e.Value != nil && c.lettersOf == "" && c.removes(e, g) {
+			removed = append(removed, e)
 		}
-		if write {
-			if err := emit(e.number, &e.Record); err != nil {
-				return err
+	}
+	for _, e := range removed {
+		written = append(written, entry{Record: tombstone(e.Key, g, now), number: e.number})
+	}
+	for _, e := range g {
+		switch {
+		case e.side == stored:
+		case c.lettersOf != "":
+			if !g.has(stored, func(entry) bool { return true }) {
+				written = append(written, e)
 			}
+		case e.Value != nil && !g.shows(e, removed):
+			for _, old := range removed { // a reader may get the new row before the tombstone of the old one
+				e.Timestamp = max(e.Timestamp, old.Timestamp+1)
+			}
+			written = append(written, e)
+		}
+	}
+	for _, e := range written {
+		if err := emit(e.number, &e.Record); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// tombstone is older than the new row of its key in another partition, which it would otherwise hide from lookups.
-func tombstone(key []byte, group []entry, now time.Time) record.Record {
+// removes reports whether a stored row needs a tombstone.
+func (c *comparison) removes(e entry, g group) bool {
+	switch {
+	case g.has(rebuilt, func(other entry) bool { return other.sharesPlace(e) && other.Value != nil }):
+		return false
+	case g.has(rebuilt, func(other entry) bool { return bytes.Equal(other.Key, e.Key) }) || !c.keepsOthers && len(e.Headers) == 0:
+		return true
+	}
+	c.spared = c.spared || !c.keepsOthers
+	return false
+}
+
+// shows reports whether the output has a rebuilt row, and no tombstone of another spelling hides it or is about to.
+func (g group) shows(row entry, removed group) bool {
+	at := slices.IndexFunc(g, func(e entry) bool { return e.side == stored && e.sharesPlace(row) })
+	if at < 0 || !bytes.Equal(g[at].Value, digest(&row.Record)) {
+		return false
+	}
+	return !removed.has(stored, func(e entry) bool { return e.number == row.number }) &&
+		!g.has(stored, func(e entry) bool { return e.number == row.number && e.Value == nil && e.serial > g[at].serial })
+}
+
+// tombstone is older than the row of its key in another partition, which it would otherwise hide from lookups.
+func tombstone(key []byte, g group, now time.Time) record.Record {
 	r := record.Record{Key: key, Timestamp: now.UnixMilli()}
-	for _, e := range group {
-		if e.side == rebuilt && e.Value != nil {
+	for _, e := range g {
+		if e.Value != nil && g.has(rebuilt, func(row entry) bool { return row.sharesPlace(e) && row.Value != nil }) {
 			r.Timestamp = min(r.Timestamp, max(e.Timestamp-1, 0))
 		}
 	}

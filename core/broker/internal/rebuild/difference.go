@@ -51,7 +51,9 @@ func (r *run) newDifference(b *metadata.Rebuild, s metadata.StandIn) (*differenc
 	if err != nil {
 		return nil, err
 	}
-	d.rows = newComparison(store)
+	d.rows = newComparison(store, identities{decode: func(ctx context.Context, key []byte) ([]byte, error) {
+		return r.Loader.KeyJSON(ctx, s.Topic, key)
+	}})
 	if s.Letters {
 		d.rows.lettersOf = r.name
 	}

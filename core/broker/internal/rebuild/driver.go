@@ -25,6 +25,7 @@ import (
 	"github.com/wasmill/wasmill/core/stream/derive"
 	"github.com/wasmill/wasmill/core/stream/lookup"
 	"github.com/wasmill/wasmill/core/stream/statestore"
+	"github.com/wasmill/wasmill/core/stream/transform"
 	"github.com/wasmill/wasmill/core/task/backoff"
 )
 
@@ -43,6 +44,7 @@ type Driver struct {
 	Log    lookup.Log
 	Topics produce.Inbound
 	Store  *statestore.Store
+	Loader *transform.Loader
 	Unpack *record.Budget
 	Logger *slog.Logger
 }
