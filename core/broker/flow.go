@@ -39,7 +39,13 @@ func (b *Broker) CheckFlow(ctx context.Context) (*api.Flow, error) {
 func (b *Broker) flowMistakes(ctx context.Context) []api.FlowProblem {
 	ctx, tab := b.quotas.Open(ctx)
 	defer tab.ChargeFuel()
-	return b.checker.Problems(ctx)
+	all := b.checker.Problems(ctx)
+	for _, p := range b.transforms.UndecidedViews(ctx) {
+		if b.guard.Permits(ctx, auth.DescribeConfigs, auth.View.Named(p.Name)) {
+			all = append(all, p)
+		}
+	}
+	return all
 }
 
 // flowGraph returns the newest image, its graph with the queues, and why those are missing if they are.

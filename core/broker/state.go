@@ -19,8 +19,8 @@ type State struct {
 // StateOf returns the state of a broker's derivations.
 func StateOf(b *Broker) *State { return b.state }
 
-// Read returns entries of a derivation's state as of the last checkpoints. State can hold source records and future
-// output, so it needs read on the sources and the output, besides describe on the derivation.
+// Read returns entries of a derivation's state as of the last checkpoints. State can hold source records, looked-up rows
+// and future output, so it needs read on the sources, the tables and the output, besides describe on the derivation.
 func (s *State) Read(ctx context.Context, name string, q api.StateQuery) (*api.DerivationState, error) {
 	if err := s.guard.Allow(ctx, auth.Describe, auth.Derivation.Named(name)); err != nil {
 		return nil, err
@@ -29,7 +29,11 @@ func (s *State) Read(ctx context.Context, name string, q api.StateQuery) (*api.D
 	if err != nil {
 		return nil, err
 	}
-	for _, topic := range append(d.Sources(), d.Output) {
+	topics := append(d.Sources(), d.Output)
+	for _, stage := range d.Stages {
+		topics = append(topics, stage.Tables...)
+	}
+	for _, topic := range topics {
 		if err := s.guard.Allow(ctx, auth.Read, auth.Topic.Named(topic)); err != nil {
 			return nil, err
 		}

@@ -134,3 +134,39 @@ func TestAFilterDeletesARunningTotal(t *testing.T) {
 	s.history("overdrawn")
 	s.history("balances")
 }
+
+func TestRowsOverTheLimitOfStatePauseAndLoseNothing(t *testing.T) {
+	t.Parallel()
+	s := siteWith(t, harness.Options{Args: []string{"--max-state-bytes", "1MiB"}})
+	s.table("orders", 1)
+	s.derive("sums", from("orders", sumBy("value.g"), onlySum), 1)
+	const rows = 8
+	for i := range rows {
+		s.write("orders", row(fmt.Sprint(i), fmt.Sprintf(`{"g":"x","amount":1,"note":%q}`, strings.Repeat("n", 200_000))))
+	}
+	if d := s.awaitPause("sums"); !strings.Contains(d.PauseReason, "--max-state-bytes") {
+		t.Errorf("the reason is %q", d.PauseReason)
+	}
+	old := s.cluster.Brokers[0]
+	old.Stop(t)
+	s.c = harness.Start(t, harness.Options{Data: old.Data}).Client(t)
+	harness.Must(s.c.AlterDerivation(t.Context(), "sums", client.DerivationChange{Paused: new(false)}))(t)
+	s.expect("sums", map[string]any{"x": rows})
+}
+
+func TestAViewThatHidesRowsByDefaultIsAProblem(t *testing.T) {
+	t.Parallel()
+	s := siteWith(t, harness.Options{})
+	harness.CreateTopic(t, s.c, client.TopicSpec{Name: "users", Partitions: 1})
+	spec := client.ViewSpec{Topic: "users", Stages: []client.Stage{stage("filter", `{"keep":"value.consent == true"}`)}}
+	harness.Must(s.c.PutViewSpec(t.Context(), "consenting", spec))(t)
+	harness.Must(s.c.AlterTopic(t.Context(), "users", client.TopicChange{Config: map[string]*string{"cleanup.policy": new("compact")}}))(t)
+	if all := harness.Must(s.c.Problems(t.Context(), "view"))(t); len(all) != 1 || !strings.Contains(all[0].Cause, "hidden_rows") {
+		t.Errorf("%+v", all)
+	}
+	spec.HiddenRows = "omit"
+	harness.Must(s.c.PutViewSpec(t.Context(), "consenting", spec))(t)
+	if all := harness.Must(s.c.Problems(t.Context(), "view"))(t); len(all) != 0 {
+		t.Errorf("%+v", all)
+	}
+}

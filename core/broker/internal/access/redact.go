@@ -135,7 +135,7 @@ func (r Redactor) Derivation(ctx context.Context, d *api.Derivation) *api.Deriva
 		hide(&d.PauseReason, s.records)
 		if d.Rebuild != nil {
 			r.hideFiller(ctx, &d.Rebuild.Error)
-			hide(&d.Rebuild.Error, s.records && r.Permits(ctx, auth.Alter, auth.Derivation.Named(d.Name)))
+			hide(&d.Rebuild.Error, s.records && r.seesRebuild(ctx, d))
 		}
 		s.account(d.Account)
 		for n := range d.Progress {
@@ -145,6 +145,15 @@ func (r Redactor) Derivation(ctx context.Context, d *api.Derivation) *api.Deriva
 		}
 	}
 	return d
+}
+
+// seesRebuild reports whether the caller may see the messages of the new version, which can read other tables than the old one.
+func (r Redactor) seesRebuild(ctx context.Context, d *api.Derivation) bool {
+	own, next := auth.Derivation.Named(d.Name), r.Image().DerivationByID(d.Rebuild.ID)
+	if next == nil { // it has just been canceled
+		return Visibility(r).SeesAll(ctx)
+	}
+	return r.Permits(ctx, auth.Alter, own) && r.sight(ctx, own, shape.Stages(next.Stages)).records
 }
 
 // Table removes the users and fillers of a table that the caller may not describe.

@@ -71,24 +71,29 @@ func (t Transforms) AlterDerivation(ctx context.Context, name string, change api
 	if err := t.Allow(ctx, auth.Alter, auth.Derivation.Named(name)); err != nil {
 		return err
 	}
-	d, writesLetter := t.Image().Derivation(name), change.Skip != nil && change.Skip.DeadLetterTopic != ""
+	writesLetter := change.Skip != nil && change.Skip.DeadLetterTopic != ""
+	if t.Off() || !writesLetter && change.StartFrom == "" {
+		return nil
+	}
+	if err := t.Refresh(ctx); err != nil { // the sources and tables of a newer image would go unchecked
+		return err
+	}
+	d := t.Image().Derivation(name)
 	switch {
-	case writesLetter && d == nil: // a newer image could have it, and its source would go unchecked
+	case d == nil:
 		return errcode.New(errcode.UnknownDerivation, "there is no derivation %q", name)
 	case writesLetter:
 		if err := t.derive(ctx, d, change.Skip.DeadLetterTopic); err != nil {
 			return err
 		}
 		return t.DeadLetterTopic(ctx, change.Skip.DeadLetterTopic)
-	case d != nil && change.StartFrom != "":
-		return t.derive(ctx, d, d.Output)
 	}
-	return nil
+	return t.derive(ctx, d, d.Output)
 }
 
-// derive authorizes the writing of what a derivation reads to a topic.
+// derive authorizes the writing of what a derivation or its rebuild reads to a topic.
 func (t Transforms) derive(ctx context.Context, d *metadata.Derivation, to string) error {
-	for _, s := range d.Stages {
+	for _, s := range slices.Concat(d.Stages, d.Latest().Stages) {
 		if err := t.Tables(ctx, s.Tables); err != nil {
 			return err
 		}

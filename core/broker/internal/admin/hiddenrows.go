@@ -2,10 +2,13 @@ package admin
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/metadata/flow"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
@@ -49,9 +52,27 @@ func (svc *Transforms) checkHiddenRows(ctx context.Context, c *metadata.PutView)
 			return nil
 		}
 	}
-	return errcode.New(errcode.InvalidPipeline, "view %s: stage %d can hide rows of table %s; set hidden_rows (--hidden-rows) to tombstone, "+
-		"so that readers delete a row that becomes hidden but learn all keys, or to omit, so that they keep its last visible version",
-		c.Name, at, c.Topic).With("stage", at)
+	return errcode.New(errcode.InvalidPipeline, "view %s: %s", c.Name, mustChoose(at, c.Topic)).With("stage", at)
+}
+
+func mustChoose(stage int, table string) string {
+	return fmt.Sprintf("stage %d can hide rows of table %s; set hidden_rows (--hidden-rows) to tombstone, so that readers delete a row "+
+		"that becomes hidden but learn all keys, or to omit, so that they keep its last visible version", stage, table)
+}
+
+// UndecidedViews describes the stored views that filter a table without hidden_rows.
+func (svc *Transforms) UndecidedViews(ctx context.Context) (all []api.FlowProblem) {
+	image := svc.Meta.Image()
+	for _, v := range image.Views() {
+		if t := image.Topic(v.Topic); v.HiddenRows != "" || t == nil || !t.Compacted() || !image.Upgraded() {
+			continue
+		}
+		stages, _ := svc.Topics.groupings(image).describe(ctx, v.Stages) // the view reports an unavailable module
+		if at := slices.IndexFunc(stages, describedStage.hides); at >= 0 {
+			all = append(all, api.FlowProblem{FlowNode: api.FlowNode{Kind: string(flow.View), Name: v.Name}, Detail: mustChoose(at, v.Topic)})
+		}
+	}
+	return all
 }
 
 func refuseBeforeUpgrade(resource, setting string) error {
