@@ -21,7 +21,7 @@ func TestPluginsCanBeListedAndDownloaded(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(list.Plugins) != len(builtin.All()) || string(list.Plugins[0].Example) != builtin.All()[0].Example {
-		t.Errorf("plugins: %s", list.Plugins)
+		t.Errorf("plugins: %+v", list.Plugins)
 	}
 	for name, want := range map[string]bool{"unique": true, "aggregate": true, "join": true, "dedupe": false, "lookup": false} {
 		if !slices.ContainsFunc(list.Plugins, func(p api.Plugin) bool { return p.Name == name && p.Stateful == want }) {
