@@ -68,23 +68,29 @@ func (m *machine) fedPositions(ended []string) []Position {
 	return []Position{OffsetPosition(fedOrigin, 0)}
 }
 
-// produced describes the records that no derivation wrote. It is not replicated state.
+// produced describes the records that neither a derivation nor a link wrote. It is not replicated state.
 type produced struct {
 	timestamp int64
 	at        time.Time
 }
 
-func (p *produced) observe(entries []replica.Entry) {
+// producedTime returns the greatest timestamp that producers have written in the entry that s has just applied, or math.MinInt64.
+// begin is the entry's first offset. applyBatches has decided whether a derivation wrote it.
+func (s *state) producedTime(e *replica.Entry, begin int64) int64 {
 	greatest := int64(math.MinInt64)
-	for i := range entries {
-		if e := &entries[i]; !beginsWithOffsetPosition(e.Extensions) {
-			for b, err := range record.All(e.Data) {
-				if err == nil && !b.IsControl() {
-					greatest = max(greatest, b.MaxTimestamp())
-				}
-			}
+	if s.othersEnd <= begin || len(e.Extensions) > 0 && s.positions[copyOrigin].Next == s.next {
+		return greatest
+	}
+	for b, err := range record.All(e.Data) {
+		if err == nil && !b.IsControl() {
+			greatest = max(greatest, b.MaxTimestamp())
 		}
 	}
+	return greatest
+}
+
+// observe takes the greatest producedTime of some entries.
+func (p *produced) observe(greatest int64) {
 	if greatest == math.MinInt64 {
 		return
 	}
@@ -92,9 +98,4 @@ func (p *produced) observe(entries []replica.Entry) {
 		greatest = max(greatest, p.timestamp)
 	}
 	p.timestamp, p.at = greatest, time.Now()
-}
-
-// beginsWithOffsetPosition reads the version, tag, length and kind of an entry's first field.
-func beginsWithOffsetPosition(ext []byte) bool {
-	return len(ext) > 4 && ext[1] == extPosition && PositionKind(ext[4]) == PositionOffset
 }

@@ -85,7 +85,7 @@ func TestInflow(t *testing.T) {
 		return p.Inflow()
 	}
 	reader := Position{Origin: "derivation/2/0", Kind: PositionOffset, Plan: "plan"}
-	if in := write(900, reader, OffsetPosition(fencePrefix+"g", 1)); in.Fed || !in.ProducedAt.IsZero() {
+	if in := write(3, reader, OffsetPosition(fencePrefix+"g", 1)); in.Fed || in.Produced != 3 {
 		t.Errorf("with a reader and a fence: %+v", in)
 	}
 	write(7)

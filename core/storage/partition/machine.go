@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -37,18 +38,19 @@ type machine struct {
 // of the last entry that was applied whole.
 func (m *machine) Apply(entries []replica.Entry) (applied int, err error) {
 	m.stateMu.Lock()
-	next, start := m.state.next, m.state.logStart
+	next, start, newest := m.state.next, m.state.logStart, int64(math.MinInt64)
 	for applied < len(entries) {
 		e := &entries[applied]
 		m.state.index = e.Index
 		if err = m.state.apply(e.Data, e.Extensions, e.AppendedAt); err != nil {
 			break
 		}
+		newest = max(newest, m.state.producedTime(e, next))
 		next, start = m.state.next, m.state.logStart
 		m.aging.observe(m.state.lastMs)
 		applied++
 	}
-	m.produced.observe(entries[:applied])
+	m.produced.observe(newest)
 	m.keepMarkerRoomLocked()
 	stable := m.state.stableBefore(next)
 	m.stateMu.Unlock()
