@@ -251,6 +251,8 @@ type Derivation struct {
 	// KeyFormat is the spelling in which state by key stores its groups, or KeyFormatUnseen; see keyvalue.FormatOf. It is empty if
 	// the state began before DefaultsVersion, and may have any spelling.
 	KeyFormat string `json:"key_format,omitempty"`
+	// KeyField completes a KeyFormat without a single named field; see keyvalue.Speller.Field.
+	KeyField string `json:"key_field,omitempty"`
 	// PassesTime means that its state has begun under WindowsVersion, so that a window advances the stream time of later stages.
 	// Their results then belong to other source offsets: records that were derived in part under the other rule would lose or
 	// repeat some.

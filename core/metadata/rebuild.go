@@ -238,7 +238,7 @@ func (d *Derivation) succeed(old *Derivation) {
 		d.KeySchema = cmp.Or(old.KeySchema, d.KeySchema)
 	}
 	if d.KeyFormat != "" {
-		d.KeyFormat = cmp.Or(old.KeyFormat, d.KeyFormat)
+		d.KeyFormat, d.KeyField = cmp.Or(old.KeyFormat, d.KeyFormat), old.KeyField
 	}
 	if d.Shuffle != nil && old.Shuffle != nil && !d.OnRows() {
 		d.Shuffle.Partitioner = old.Shuffle.Partitioner

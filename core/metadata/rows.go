@@ -87,7 +87,8 @@ func (c PutDerivation) group(next *Image, old, d *Derivation, current []Stage) e
 	if err := c.checkInPlace(old, d); err != nil {
 		return err
 	}
-	d.Rows.Scattered, d.KeySchema, d.KeyFormat, d.PassesTime = old.Rows.Scattered, old.KeySchema, old.KeyFormat, old.PassesTime
+	d.Rows.Scattered, d.PassesTime = old.Rows.Scattered, old.PassesTime
+	d.KeySchema, d.KeyFormat, d.KeyField = old.KeySchema, old.KeyFormat, old.KeyField
 	if d.Strays, d.RuledOut = old.Strays, old.RuledOut; old.Shuffle != nil {
 		d.Shuffle = new(*old.Shuffle)
 		d.Shuffle.Stage, d.Shuffle.Head = d.Rows.Stage, d.Version

@@ -184,7 +184,7 @@ func (i *Image) updateShuffle(g *Grouping, old, d *Derivation, current []Stage) 
 	var was *Shuffle
 	if old != nil {
 		was, d.Strays, d.RuledOut, d.KeySchema = old.Shuffle, old.Strays, old.RuledOut, old.KeySchema
-		d.PassesTime, d.KeyFormat = old.PassesTime, old.KeyFormat
+		d.PassesTime, d.KeyFormat, d.KeyField = old.PassesTime, old.KeyFormat, old.KeyField
 	}
 	if g == nil && was == nil {
 		return nil

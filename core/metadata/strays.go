@@ -57,9 +57,13 @@ type NoteStrays struct {
 	KeySchema int `json:"key_schema,omitempty"`
 	// KeyFormat is set for the first key, with the KeySchema of that key. It becomes the derivation's KeyFormat.
 	KeyFormat string `json:"key_format,omitempty"`
+	// KeyField is set, alone, for the first key with a single named field. It becomes the derivation's KeyField.
+	KeyField string `json:"key_field,omitempty"`
 }
 
-func (c NoteStrays) kind() (string, int) { return "note_strays", since(2, c.KeyFormat != "") }
+func (c NoteStrays) kind() (string, int) {
+	return "note_strays", since(2, c.KeyFormat != "" || c.KeyField != "")
+}
 
 func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 	step := next.DerivationByID(c.ID)
@@ -68,6 +72,7 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 	}
 	d := *step.Declared()
 	pins := c.KeyFormat != "" && d.KeyFormat == KeyFormatUnseen || c.KeySchema > 0 && d.KeySchema == KeySchemaUnseen && d.KeyFormat == ""
+	pins = pins || c.KeyField != "" && d.KeyField == ""
 	fed := c.Fed && !d.OnRows() && d.Shuffle == nil && slices.ContainsFunc(d.Stages, Stage.hasState)
 	overtaken := c.Overtaken != "" && d.Shuffle != nil && d.Shuffle.Overtakes
 	if !pins && !fed && !overtaken && !d.ChecksStrays() || d.Version != c.Version || d.Paused || d.Held {
@@ -76,6 +81,8 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 	var err error
 	stage := slices.IndexFunc(d.Stages, Stage.hasState)
 	switch {
+	case pins && c.KeyField != "":
+		d.KeyField = c.KeyField
 	case pins:
 		d.KeyFormat = c.KeyFormat
 		if c.KeySchema > 0 && d.KeySchema == KeySchemaUnseen {
@@ -86,7 +93,7 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 		d.Shuffle.Overtakes = false
 		d.halt(at, fmt.Sprintf("paused: %s is for a window that another partition had closed before the derivation was repartitioned; "+
 			"replay the derivation to count such records, or resume it to discard them as late", c.Overtaken))
-	case c.KeySchema != 0, c.KeyFormat != "", c.Overtaken != "":
+	case c.KeySchema != 0, c.KeyFormat != "", c.KeyField != "", c.Overtaken != "":
 		return Result{}, nil
 	case d.Strays == StraysNone && c.RuledOut != 0 && d.RuledOut|c.RuledOut != AllPartitioners:
 		d.RuledOut |= c.RuledOut

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -188,6 +189,48 @@ func TestTheSpellingsOfAKeyAreOneRow(t *testing.T) {
 	s.write("returns", row(`{"id":42}`, `{"amount":-3}`))
 	s.expect("sums", map[string]any{"x": 110})
 	s.expect("per-key", map[string]any{"42": 7, "43": 100})
+}
+
+// All records have one timestamp, and the partitions of the results have no order.
+func TestARespelledRowKeepsItsPlace(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, "aggregate", "compute", "filter")
+	s.table("orders", 1)
+	s.table("wide", 3)
+	s.derive("kept", from("orders", stage("filter", `{"keep":"value.amount > 0"}`)), 4)
+	s.derive("rekeyed", from("wide", stage("compute", `{"key":"string(value.k)","value":{"amount":"value.amount"}}`)), 4)
+	s.derive("all", from("kept", sumBy("value.none"), onlySum), 1)
+	want := map[string]any{}
+	for id := range 16 {
+		plain, named := fmt.Sprint(id), fmt.Sprintf(`{"id":%d}`, id)
+		s.write("orders", row(plain, `{"amount":1}`), row(named, `{"amount":2}`))
+		s.write("wide", row(plain, `{"amount":1,"k":`+plain+`}`), row(plain, `{"amount":2,"k":`+named+`}`))
+		want[plain] = map[string]int{"amount": 2}
+	}
+	s.expect("all", map[string]any{"": 32})
+	for _, table := range []string{"kept", "rekeyed"} {
+		s.expect(table, want)
+		for key, values := range s.history(table) {
+			if slices.Contains(values, "") {
+				t.Errorf("%s: %s has had the values %q", table, key, values)
+			}
+		}
+	}
+}
+
+func TestKeysWithDifferentFieldsAreDifferentRows(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, "aggregate", "compute")
+	s.table("things", 1)
+	s.derive("sums", from("things", sumBy("value.g"), onlySum), 1)
+	s.derive("per-key", from("things", stage("aggregate", `{"fields":["amount"]}`), onlySum), 1)
+	s.write("things", row("first", `{"g":"x","amount":1}`), row(`{"user":1}`, `{"g":"x","amount":10}`), row(`{"order":1}`, `{"g":"x","amount":100}`))
+	s.expect("sums", map[string]any{"x": 111})
+	s.expect("per-key", map[string]any{"first": 1, "1": 10, `{"order":1}`: 100})
+	s.crash(0)
+	s.write("things", row(`{"order":1}`, `{"g":"x","amount":200}`), row(`{"user":1}`, ""))
+	s.expect("sums", map[string]any{"x": 201})
+	s.expect("per-key", map[string]any{"first": 1, `{"order":1}`: 200})
 }
 
 // The tombstone of the old spelling must not hide the row, in the same partition or in another.

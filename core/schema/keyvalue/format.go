@@ -59,6 +59,7 @@ type Speller struct {
 	normalizer Normalizer
 	slots      []slot // none in TextFormat
 	end        []byte // follows the last slot
+	field      []byte // see Field
 	doc        jsondoc.Doc
 	spelled    []byte
 	number     []byte
@@ -71,9 +72,9 @@ type slot struct {
 	quoted bool
 }
 
-// NewSpeller takes a result of FormatOf.
-func NewSpeller(format string) *Speller {
-	s := new(Speller)
+// NewSpeller takes a result of FormatOf, and the last result of Field for that format.
+func NewSpeller(format, field string) *Speller {
+	s := &Speller{field: []byte(field)}
 	var doc jsondoc.Doc
 	if format == TextFormat || doc.Parse([]byte(format)) != nil {
 		return s
@@ -91,29 +92,53 @@ func NewSpeller(format string) *Speller {
 	return s
 }
 
+// Field returns the name, as a JSON string, of the single field that a plain value stands for if the format has no such field. That
+// is the first name that Spell has got, or "". The caller must store it before it uses a key that has set it.
+func (s *Speller) Field() string { return string(s.field) }
+
 // Spell returns a key in the format, or else a spelling that depends only on its value. The result is valid until the next call.
-// A single field with another name than that of the format stays another key, as in a table.
-func (s *Speller) Spell(key []byte) []byte {
+// A single field with another name than that of the format, or than Field, stays another key, as in a table. decoded is as in FormatOf.
+func (s *Speller) Spell(key []byte, decoded bool) []byte {
 	k := s.normalizer.Normalize(key, nil)
-	isComposite := MayBeJSON(k.Text) && s.doc.Parse(k.Text) == nil
-	switch {
+	switch foreign := k.Member != nil && !s.owns(k.Member, decoded); {
+	case foreign && (!utf8.Valid(k.Text) || !utf8.Valid(k.Member)):
+		return key
+	case foreign:
+		return s.spellOnly(k.Text, slot{before: append(jsondoc.AppendString([]byte("{"), k.Member), ':')}, []byte("}"))
 	case len(s.slots) == 0 || !utf8.Valid(k.Text):
 		return k.Text
-	case isComposite:
+	case MayBeJSON(k.Text) && s.doc.Parse(k.Text) == nil:
 		return s.spellFields(k.Text)
 	case len(s.slots) > 1:
 		return k.Text
 	}
-	only, end := s.slots[0], s.end
-	if k.Member != nil && only.name != nil && !bytes.Equal(k.Member, only.name) {
-		only, end = slot{before: append(jsondoc.AppendString([]byte("{"), k.Member), ':')}, []byte("}")
+	return s.spellOnly(k.Text, s.slots[0], s.end)
+}
+
+// owns reports whether a key whose only field has a name is the same as its plain value.
+func (s *Speller) owns(name []byte, decoded bool) bool {
+	switch {
+	case len(s.slots) == 1 && s.slots[0].name != nil:
+		return bytes.Equal(name, s.slots[0].name)
+	case decoded: // the name can change with the schema
+		return true
+	case len(name) > maxFormatBytes || !utf8.Valid(name):
+		return false
 	}
+	if s.spelled = jsondoc.AppendString(s.spelled[:0], name); len(s.field) == 0 {
+		s.field = bytes.Clone(s.spelled)
+	}
+	return bytes.Equal(s.spelled, s.field)
+}
+
+// spellOnly puts a value into the only slot of a format.
+func (s *Speller) spellOnly(value []byte, only slot, end []byte) []byte {
 	s.spelled = append(s.spelled[:0], only.before...)
 	var isNumber bool
-	if s.number, isNumber = jsondoc.AppendNumber(s.number[:0], k.Text); isNumber && !only.quoted && bytes.Equal(s.number, k.Text) {
-		s.spelled = append(s.spelled, k.Text...)
+	if s.number, isNumber = jsondoc.AppendNumber(s.number[:0], value); isNumber && !only.quoted && bytes.Equal(s.number, value) {
+		s.spelled = append(s.spelled, value...)
 	} else {
-		s.spelled = jsondoc.AppendString(s.spelled, k.Text)
+		s.spelled = jsondoc.AppendString(s.spelled, value)
 	}
 	s.spelled = append(s.spelled, end...)
 	return s.spelled

@@ -30,16 +30,16 @@ func TestEveryFormatKeepsValuesApartAndTogether(t *testing.T) {
 	values := vectors(t)
 	for first := range values {
 		format := FormatOf([]byte(first), false)
-		s := NewSpeller(format)
+		s := NewSpeller(format, "")
 		for key, value := range values {
-			spelled := string(s.Spell([]byte(key)))
+			spelled := string(s.Spell([]byte(key), false))
 			if got := valueOf([]byte(spelled)); got != value {
 				t.Errorf("format %s: %s becomes %s with the value %s, want %s", format, key, spelled, got, value)
 			}
 			if new(Normalizer).Normalize([]byte(key), nil).Member != nil { // its name may keep it apart
 				continue
 			}
-			if other := string(s.Spell([]byte(value))); other != spelled {
+			if other := string(s.Spell([]byte(value), false)); other != spelled {
 				t.Errorf("format %s: %s becomes %s, but its value becomes %s", format, key, spelled, other)
 			}
 		}
@@ -59,12 +59,27 @@ func TestKeysTakeTheSpellingOfTheFirst(t *testing.T) {
 		{envelope + `{"id":7}}`, envelope + `{"id":0}}`, `42`, envelope + `{"id":42}}`},
 	} {
 		format := FormatOf([]byte(c.first), false)
-		s := NewSpeller(format)
-		if got := string(s.Spell([]byte(c.first))); format != c.format || got != c.first {
+		s := NewSpeller(format, "")
+		if got := string(s.Spell([]byte(c.first), false)); format != c.format || got != c.first {
 			t.Errorf("%s has the format %s and becomes %s, want %s and no change", c.first, format, got, c.format)
 		}
-		if got := string(s.Spell([]byte(c.key))); got != c.want {
+		if got := string(s.Spell([]byte(c.key), false)); got != c.want {
 			t.Errorf("after %s, %s becomes %s, want %s", c.first, c.key, got, c.want)
+		}
+	}
+}
+
+func TestFieldsWithDifferentNamesStayApartInEveryFormat(t *testing.T) {
+	for _, first := range []string{`ann`, `"ann"`, `[1]`, `{"user":7}`, `{"tenant":"eu","id":7}`} {
+		for _, value := range []string{`1`, `"x"`, `"[1]"`} {
+			format := FormatOf([]byte(first), false)
+			s := NewSpeller(format, "")
+			user := string(s.Spell([]byte(`{"user":`+value+`}`), false))
+			s = NewSpeller(format, s.Field())
+			order := string(s.Spell([]byte(`{"order": `+value+`}`), false))
+			if plain := string(s.Spell([]byte(value), false)); order != `{"order":`+value+`}` || plain != user {
+				t.Errorf("after %s, %s becomes %s, that of a user %s, and that of an order %s", first, value, plain, user, order)
+			}
 		}
 	}
 }

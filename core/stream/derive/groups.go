@@ -139,7 +139,7 @@ func (c *groupCheck) Propose(ctx context.Context, command metadata.NoteStrays) e
 	}
 	c.refresh(ctx)
 	after := c.partitioning
-	noted := command.KeyFormat != "" && after.image != before.image
+	noted := (command.KeyFormat != "" || command.KeyField != "") && after.image != before.image
 	if !noted && after.state == before.state && after.candidates == before.candidates {
 		select {
 		case <-ctx.Done():

@@ -38,9 +38,9 @@ func (s *segment) unifyKeys(ctx context.Context, records []record.Record, batch 
 		return note, err
 	}
 	changed := false
-	err := placement.SpellKeys(ctx, topic, d, records, func(i int, key []byte) {
+	note, err := placement.SpellKeys(ctx, topic, d, records, func(i int, key []byte) {
 		changed = true
-		if by.CountsKeys {
+		if by.CountsKeys && !by.Rows { // package rows also needs the stored key
 			records[i].Key = key
 			return
 		}
@@ -49,8 +49,8 @@ func (s *segment) unifyKeys(ctx context.Context, records []record.Record, batch 
 		}
 		s.compared[string(records[i].Key)] = key
 	})
-	if err == nil && changed && t.groups.checksRecords() {
+	if note == nil && err == nil && changed && t.groups.checksRecords() {
 		return &metadata.NoteStrays{Found: "a key has a new schema or spelling, by which its producer has chosen the partition"}, nil
 	}
-	return nil, err
+	return note, err
 }

@@ -57,13 +57,25 @@ func (topicOutput) add(s *segment, _ *pipeline.Result, own []pipeline.Emitted, _
 // a record without a key would not replace the earlier total.
 func (s *segment) addResult(topic string, number int32, e *pipeline.Emitted) error {
 	r := e.Record
-	if r.Key == nil && s.pipeline.Partitioning().Aggregates {
-		if to := s.task.Image().Topic(topic); to != nil && to.Compacted() {
-			r = new(*r)
-			r.Key = []byte{}
-		}
+	if r.Key == nil && s.pipeline.Partitioning().Aggregates && s.isTable(topic) {
+		r = new(*r)
+		r.Key = []byte{}
 	}
 	return s.Outputs.AddRef(topic, number, r, int(s.offsetOf(e.Source)))
+}
+
+// isTable reports whether a topic is compacted. It decides once in a segment.
+func (s *segment) isTable(topic string) bool {
+	compacted, known := s.tables[topic]
+	if !known {
+		if s.tables == nil {
+			s.tables = map[string]bool{}
+		}
+		to := s.task.Image().Topic(topic)
+		compacted = to != nil && to.Compacted()
+		s.tables[topic] = compacted
+	}
+	return compacted
 }
 
 // shuffleOutput sends each result to the partition of its group, and wraps its key in a shuffle.Envelope.

@@ -31,6 +31,7 @@ type segment struct {
 	substitutes bool                // pipeline is a later version than the plan's; see rederive
 	output      output
 	follows     map[string]bool // by topic that a module routed to: whether a derivation reads it
+	tables      map[string]bool // by topic that has got a total without a key: whether it is compacted
 
 	// Its results, apart from the records:
 	time    eventtime.Segment
@@ -147,7 +148,7 @@ func (s *segment) run(ctx context.Context, f partition.Fetched) (next int64, err
 // withRows returns the context for the runs of a derivation on rows.
 func (s *segment) withRows(ctx context.Context) context.Context {
 	if source := s.task.SourceTopic(); s.pipeline.Partitioning().Shuffles() {
-		s.rows.Partitions = s.Output.Partitions
+		s.rows.Partitions, s.rows.Sources = s.Output.Partitions, s.Plan.Sources
 		s.rows.Generation = func(offset int64) int32 { return cmp.Or(source, &metadata.Topic{}).Generation(s.task.Number, offset) }
 	}
 	return rows.WithPosition(ctx, &s.rows)

@@ -2,10 +2,11 @@ package lookup
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"iter"
 	"slices"
+
+	"github.com/wasmill/wasmill/core/schema/keyvalue"
 )
 
 // version is the last record with a key in one partition. A key has several versions if partitions were added, or if
@@ -15,21 +16,17 @@ type version struct {
 	partition int32
 	offset    int64
 	timestamp int64
-	// generation is metadata.Topic.Generation. home is the topic's partition count when the record was read, if the default
-	// partitioner would then have chosen this partition for the key, and otherwise 0.
+	// generation and home are as in keyvalue.Version, when the record was read.
 	generation, home int32
 	encoded          []byte // the spelling of the record's key; empty if that is the normal form
 	value            []byte // nil for a tombstone
 }
 
-// newerThan compares versions in different partitions. A replay repeats timestamps, so they can be equal. A row then
-// beats a tombstone, because a row that moves to another spelling or partition leaves one with its own timestamp behind.
-func (v *version) newerThan(other *version) bool {
-	order := cmp.Or(cmp.Compare(v.generation, other.generation), cmp.Compare(v.timestamp, other.timestamp))
-	if order == 0 && (v.value == nil) != (other.value == nil) {
-		return other.value == nil
-	}
-	return cmp.Or(order, cmp.Compare(v.home, other.home), cmp.Compare(v.partition, other.partition)) > 0
+// newerThan compares versions in different partitions.
+func (v *version) newerThan(other *version) bool { return v.order().NewerThan(other.order()) }
+
+func (v *version) order() keyvalue.Version {
+	return keyvalue.Version{Generation: v.generation, Timestamp: v.timestamp, Home: v.home, Deletes: v.value == nil, Partition: v.partition}
 }
 
 // logStarts has the log start offset of each partition. Versions before it were purged or have expired.

@@ -252,6 +252,17 @@ func TestAtEqualTimestampsThePartitionOfTheKeyDecides(t *testing.T) {
 	})
 }
 
+func TestADeletionInAnotherSpellingWinsAtEqualTimestamps(t *testing.T) {
+	simulate(t, func(f *fixture) {
+		for id := range 12 {
+			plain, named := fmt.Sprint(id), fmt.Sprintf(`{"id":%d}`, id)
+			f.put(int(record.PartitionForKey([]byte(plain), 2)), plain, "row")
+			f.put(int(record.PartitionForKey([]byte(named), 2)), named, "")
+			f.want(plain, "")
+		}
+	})
+}
+
 func TestACopyFarOverItsQuotaIsDroppedAndRetried(t *testing.T) {
 	simulate(t, func(f *fixture) {
 		for i := range 17 {

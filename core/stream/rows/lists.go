@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/schema/keyvalue"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
@@ -19,15 +20,15 @@ import (
 const (
 	flagFinal     = 1 << iota // see change.final
 	flagVersioned             // the version follows the id
-	flagDeletes               // see version.deletes
 )
 
 // assign chooses the partition of each result.
 func (r *run) assign(p *phase, changes []change) error {
+	toAggregate := func(res *result) bool { return res.topic == "" && r.Output == "" }
 	own := p.result.Own[:0] // collect has read it
 	for i := range changes {
 		for _, res := range changes[i].results {
-			if res.topic == "" {
+			if toAggregate(&res) {
 				own = append(own, pipeline.Emitted{Record: res.Record})
 			}
 		}
@@ -35,12 +36,18 @@ func (r *run) assign(p *phase, changes []change) error {
 	if err := r.Assign(r.ctx, own, r.position.Partitions); err != nil {
 		return err
 	}
+	keys := r.OpenKeys(r.ctx)
+	defer keys.Close()
 	for i := range changes {
 		for k := range changes[i].results {
-			if res := &changes[i].results[k]; res.topic == "" {
+			if res := &changes[i].results[k]; toAggregate(res) {
 				res.shuffle, own = own[0].Partition, own[1:]
-			} else {
-				res.shuffle = record.PartitionForKey(res.Key, r.position.Partitions)
+			} else if r.position.Partitions > 1 { // one tail gets all spellings of a key; see writer.keepPlaces
+				value, err := r.valueOf(keys, res.Key)
+				if err != nil {
+					return err
+				}
+				res.shuffle = record.PartitionForKey(value.Text, r.position.Partitions)
 			}
 		}
 	}
@@ -98,10 +105,7 @@ func (r *run) encodeList(c *change, partition int32) []byte {
 		r.bytes[from] |= flagFinal
 	} else if r.position.Partitions == 1 {
 		r.bytes[from] |= flagVersioned
-		if c.row.Value == nil {
-			r.bytes[from] |= flagDeletes
-		}
-		r.bytes = c.origin.append(r.bytes)
+		r.bytes = appendVersion(r.bytes, c.origin.version)
 	}
 	for _, res := range c.results {
 		if res.shuffle == partition {
@@ -122,7 +126,7 @@ func (r *run) receive() error {
 		f := r.store.fields(r.in.Records[i].Value)
 		flags, first := f.byte(), len(p.results)
 		c := change{source: i, row: r.in.Records[i], origin: origin{id: f.id()}, final: flags&flagFinal != 0}
-		if flags&flagVersioned != 0 && !r.admit(&c, f.version(), flags&flagDeletes != 0) {
+		if flags&flagVersioned != 0 && !r.admit(&c, f.version()) {
 			continue
 		}
 		for f.more() {
@@ -135,20 +139,16 @@ func (r *run) receive() error {
 	return r.store.err
 }
 
-// admit notes the next version of a row, unless a newer one has overtaken it.
-func (r *run) admit(c *change, next version, deletes bool) bool {
+// admit notes the next version of a row, unless a newer one has overtaken it. The records of one partition arrive in order.
+func (r *run) admit(c *change, next keyvalue.Version) bool {
 	e := r.store.entry(c)
 	if f := r.store.fields(e.sections[sectionVersion]); f.more() {
-		last := f.version()
-		last.deletes, next.deletes = f.more(), deletes
-		if last.overtakes(next) {
+		if last := f.version(); last.Partition != next.Partition && last.NewerThan(next) {
 			return false
 		}
 	}
 	from := len(r.bytes)
-	if r.bytes = next.append(r.bytes); deletes {
-		r.bytes = append(r.bytes, 1)
-	}
+	r.bytes = appendVersion(r.bytes, next)
 	e.set(sectionVersion, r.keep(from))
 	return true
 }

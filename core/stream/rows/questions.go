@@ -177,7 +177,7 @@ func (r *run) rememberRow(c *change, asked []askedQuestion, tables *openTables) 
 		for i := range asked {
 			r.bytes = asked[i].append(r.bytes)
 		}
-		r.bytes = appendRecord(c.origin.append(r.bytes), &c.row)
+		r.bytes = appendRecord(appendVersion(r.bytes, c.origin.version), &c.row)
 	}
 	e, next := r.store.entry(c), r.keep(from)
 	r.reindex(c.origin.id, e.sections[sectionRow], next)

@@ -43,8 +43,9 @@ func (memoryTable) Close() {}
 
 type plainKeys struct{}
 
-func (plainKeys) JSON([]byte) ([]byte, error) { return nil, nil }
-func (plainKeys) Close()                      {}
+func (plainKeys) JSON([]byte) ([]byte, error)           { return nil, nil }
+func (plainKeys) Respell(key, _ []byte) ([]byte, error) { return key, nil }
+func (plainKeys) Close()                                {}
 
 // newStep compiles stages such as `aggregate!drop {"rows":true}` for a derivation that is not repartitioned.
 func newStep(t testing.TB, table memoryTable, stages ...string) *Step {

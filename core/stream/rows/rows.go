@@ -21,6 +21,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/schema/keyvalue"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
@@ -50,7 +51,9 @@ type Step struct {
 	// KeepsKeys says that each result of a row has that row's key, and KeepsGroups that each result of a group has the group's key.
 	// No two rows can then compete for a key, so their results need not be stored.
 	KeepsKeys, KeepsGroups bool
-	// OpenKeys provides the decoder of the source's keys for one run.
+	// CountsKeys says that the groups are the keys of the source. The stages then get them as pipeline.State.Compared spells them.
+	CountsKeys bool
+	// OpenKeys provides a decoder of keys.
 	OpenKeys func(context.Context) Keys
 	// OpenTables provides the tables of a stage, whose index counts all stages of the derivation. It is nil if no stage has any.
 	OpenTables func(ctx context.Context, stage int) (Tables, error)
@@ -58,8 +61,8 @@ type Step struct {
 
 // Position describes the source of the runs of a task. A trial has none.
 type Position struct {
-	// Partitions is the partition count of a head's shuffle topic.
-	Partitions int32
+	// Partitions is the partition count of a head's shuffle topic, and Sources that of its source.
+	Partitions, Sources int32
 	// Generation is metadata.Topic.Generation for an offset of the task's partition.
 	Generation func(offset int64) int32
 	// Reruns is a result of Scanner.Next during the run of a tick, and otherwise empty.
@@ -105,6 +108,7 @@ type run struct {
 	phases       [3]phase // before, in and after aggregate
 	bytes        []byte   // only grows during a run
 	records      []record.Record
+	normalizer   keyvalue.Normalizer
 }
 
 // Run is pipeline.Pipeline.Run. After a fault that pauses, the state has changes that the caller must roll back.
@@ -146,6 +150,7 @@ func (s *Step) Run(ctx context.Context, in pipeline.Input, out *pipeline.Result)
 
 // release drops what belongs to the task, because the result is shared with other tasks afterward.
 func (r *run) release() {
+	r.normalizer.Release()
 	r.Step, r.ctx, r.in, r.state, r.position, r.store.table = nil, nil, pipeline.Input{}, pipeline.State{}, Position{}, nil
 }
 

@@ -38,7 +38,16 @@ func TestAFilterDeletesOnlyTheRowsThatItHasPassed(t *testing.T) {
 	s := newStep(t, nil, `filter {"keep":"value.n > 0"}`)
 	s.KeepsKeys = true
 	newTask(t, s).expect(`a={"n":0} ->`, `a ->`, `a={"n":1} -> a={"n":1}`, `a={"n":1} ->`, `a={"n":0} -> a`, `a ->`,
-		`{"id":7}={"n":1} -> {"id":7}={"n":1}`, `{"id":"7"}={"n":2} -> {"id":7} {"id":"7"}={"n":2}`, `{"other":7} ->`)
+		`{"id":7}={"n":1} -> {"id":7}={"n":1}`, `{"id":"7"}={"n":2} -> {"id":7}={"n":2}`, `{"other":7} ->`, `{"id":"7"} -> {"id":7}`)
+}
+
+func TestANewKeyKeepsItsFirstSpelling(t *testing.T) {
+	k := newTask(t, newStep(t, nil, `compute {"key":"string(value.k)","value":"value.v"}`))
+	k.expect(`a={"k":7,"v":1} -> 7=1`, `a={"k":{"id":7},"v":1} ->`, `a={"k":{"id":7},"v":2} -> 7=2`, `a={"k":{"user":8},"v":2} -> 7 {"user":8}=2`,
+		`a={"k":{"order":8},"v":2} -> {"user":8} {"order":8}=2`, `a={"k":8,"v":3} -> {"order":8}=3`, `a -> {"order":8}`)
+	if left := k.stored(); len(left) > 0 {
+		t.Errorf("the state has %q", left)
+	}
 }
 
 func TestTheNextResultAppearsWhenTheWinnerLeaves(t *testing.T) {
@@ -194,6 +203,7 @@ func (k *task) send(timestamp int64, text string) record.Record {
 
 func newHeadAndTail(t testing.TB) (head, tail *Step) {
 	head, tail = newStep(t, nil, `filter {"keep":"value.n > 0"}`), newStep(t, nil, sumByGroup, onlySum)
+	head.Output = ""
 	head.Assign, tail.Tail, tail.KeepsGroups = func(context.Context, []pipeline.Emitted, int32) error { return nil }, true, true
 	return head, tail
 }
@@ -213,15 +223,17 @@ func TestASingleTailKeepsTheNewestVersionOfARow(t *testing.T) {
 	}
 }
 
-func TestARowThatMovesBeatsItsTombstone(t *testing.T) {
+func TestADeletionWinsAtEqualTimestamps(t *testing.T) {
 	head, tail := newHeadAndTail(t)
-	to, from := newTask(t, head), newTask(t, head)
-	from.number = 1
-	old, removal, moved := from.send(1, `a={"g":"x","n":1}`), from.send(2, `a`), to.send(2, `a={"g":"y","n":2}`)
-	for _, lists := range [][]record.Record{{old, removal, moved}, {old, moved, removal}, {moved, old, removal}} {
-		rows := map[string]string{}
-		if fold(rows, newTask(t, tail).run(lists...)); !maps.Equal(rows, map[string]string{"y": "2"}) {
-			t.Errorf("the totals are %q", rows)
+	for number := range int32(2) {
+		writer, deleter := newTask(t, head), newTask(t, head)
+		writer.number, deleter.number = number, 1-number
+		row, removal := writer.send(2, `a={"g":"x","n":1}`), deleter.send(2, `a`)
+		for _, lists := range [][]record.Record{{row, removal}, {removal, row}} {
+			rows := map[string]string{}
+			if fold(rows, newTask(t, tail).run(lists...)); len(rows) > 0 {
+				t.Errorf("with the row in partition %d, the totals are %q", number, rows)
+			}
 		}
 	}
 }
@@ -240,12 +252,12 @@ func TestStoredForms(t *testing.T) {
 		"6c02e349c20f83fba4886beec50647eb6d7ffffffffffffc179effff006a9662194f63c1d38f6685d65fd9d3 00d00f0278023100",
 		"715c80c09683041123006a9662194f63c1d38f6685d65fd9d3 ",
 		"715c80c0968304112300a2ae47a49e7ae66ef13a0315fb3a54 ",
-		"72006a9662194f63c1d38f6685d65fd9d3 20030001781b7ffffffffffffc179effff006a9662194f63c1d38f6685d65fd9d300002c" +
-			"010001740178d46405367612b4b701085c80c096830411230000d00f00d00f02610a7b2267223a2278227d00",
-		"7200a2ae47a49e7ae66ef13a0315fb3a54 20030001781b7ffffffffffffc179dffff00a2ae47a49e7ae66ef13a0315fb3a5400002c" +
-			"010001740178d46405367612b4b701085c80c096830411230000d00f00d00f02620a7b2267223a2278227d00",
+		"72006a9662194f63c1d38f6685d65fd9d3 20030001781b7ffffffffffffc179effff006a9662194f63c1d38f6685d65fd9d300002e" +
+			"010001740178d46405367612b4b701085c80c096830411230000d00f000000d00f02610a7b2267223a2278227d00",
+		"7200a2ae47a49e7ae66ef13a0315fb3a54 20030001781b7ffffffffffffc179dffff00a2ae47a49e7ae66ef13a0315fb3a5400002e" +
+			"010001740178d46405367612b4b701085c80c096830411230000d00f000000d00f02620a7b2267223a2278227d00",
 		"7702e349c20f83fba4886beec50647eb6d 011b7ffffffffffffc179dffff00a2ae47a49e7ae66ef13a0315fb3a5400d00f0278023100",
-		"02006a9662194f63c1d38f6685d65fd9d3000002000100020261087b226e223a317d00",
+		"02006a9662194f63c1d38f6685d65fd9d30000020000000100020261087b226e223a317d00",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("the stored forms are\n%s", strings.Join(got, "\n"))

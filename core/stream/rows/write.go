@@ -40,6 +40,11 @@ type target struct {
 
 func compareNames(a, b target) int { return bytes.Compare(a.name, b.name) }
 
+func hasName(sorted []target, t target) bool {
+	_, found := slices.BinarySearchFunc(sorted, t, compareNames)
+	return found
+}
+
 // maxRankedKeyBytes is the part of a row's key that decides between equal timestamps. The id decides after it.
 const maxRankedKeyBytes = 256
 
@@ -51,20 +56,22 @@ func (w *writer) write(changes []change) error {
 	return w.err
 }
 
-// replace writes the deletions first: a row whose key has got another spelling must not be deleted after it was written.
+// replace writes the deletions first. A lookup of 1 finds both {"user":1} and {"order":1}, and gets the later record.
 func (w *writer) replace() {
 	w.listWanted()
-	e, from := w.store.entry(w.change), len(w.bytes)
-	for _, t := range w.wanted {
-		w.bytes = protowire.AppendBytes(protowire.AppendBytes(w.bytes, t.name), t.mark)
-	}
+	e := w.store.entry(w.change)
 	w.old = w.old[:0]
 	for f := w.store.fields(e.sections[sectionWritten]); f.more(); {
 		w.old = append(w.old, target{name: f.bytes(), mark: f.bytes()})
 	}
+	w.err = cmp.Or(w.err, w.keepPlaces())
+	from := len(w.bytes)
+	for _, t := range w.wanted {
+		w.bytes = protowire.AppendBytes(protowire.AppendBytes(w.bytes, t.name), t.mark)
+	}
 	e.set(sectionWritten, w.keep(from))
 	for _, t := range w.old {
-		if _, stays := slices.BinarySearchFunc(w.wanted, t, compareNames); !stays {
+		if !hasName(w.wanted, t) {
 			w.update(t.mark, target{name: t.name})
 		}
 	}
@@ -207,9 +214,9 @@ func (w *writer) contentOf(encoded []byte) []byte {
 
 // emitStored writes an encoded record to a target, or a tombstone if that is nil.
 func (w *writer) emitStored(name, encoded []byte) {
-	f := w.store.fields(name)
-	res := result{topic: string(f.bytes()), partition: int32(f.int())}
-	rec := record.Record{Timestamp: w.change.row.Timestamp, Key: f.rest}
+	p := w.placeOf(name)
+	res := result{topic: string(p.topic), partition: p.partition}
+	rec := record.Record{Timestamp: w.change.row.Timestamp, Key: p.key}
 	if f := w.store.fields(encoded); f.more() {
 		rec = f.record()
 	}

@@ -37,8 +37,10 @@ func (p Placement) FirstKey(ctx context.Context, topic string, d *metadata.Deriv
 }
 
 // SpellKeys calls replace for each record of a topic whose key d stores under other bytes, so that equal values share their state.
-// See metadata.Derivation.KeyFormat.
-func (p Placement) SpellKeys(ctx context.Context, topic string, d *metadata.Derivation, records []record.Record, replace func(i int, key []byte)) error {
+// See metadata.Derivation.KeyFormat. It stops at a key that sets d.KeyField, and returns the command for that.
+func (p Placement) SpellKeys(
+	ctx context.Context, topic string, d *metadata.Derivation, records []record.Record, replace func(i int, key []byte),
+) (*metadata.NoteStrays, error) {
 	u := p.unifier(ctx, topic, d)
 	defer u.session.Close()
 	for i := range records {
@@ -47,13 +49,16 @@ func (p Placement) SpellKeys(ctx context.Context, topic string, d *metadata.Deri
 			continue
 		}
 		spelled, err := u.spell(key)
-		if err != nil {
-			return runError(err)
-		} else if spelled != nil && !bytes.Equal(spelled, key) {
+		switch {
+		case err != nil:
+			return nil, runError(err)
+		case u.speller != nil && u.speller.Field() != d.KeyField:
+			return &metadata.NoteStrays{KeyField: u.speller.Field()}, nil
+		case spelled != nil && !bytes.Equal(spelled, key):
 			replace(i, bytes.Clone(spelled))
 		}
 	}
-	return nil
+	return nil, nil
 }
 
 // unifier spells the keys of one batch.
@@ -63,12 +68,13 @@ type unifier struct {
 	topic    string
 	schema   int               // see metadata.Derivation.KeySchema
 	format   string            // see metadata.Derivation.KeyFormat
+	field    string            // see metadata.Derivation.KeyField
 	speller  *keyvalue.Speller // nil until a key needs it
 	versions []int             // see versionOf; nil until a key needs them
 }
 
 func (p Placement) unifier(ctx context.Context, topic string, d *metadata.Derivation) *unifier {
-	return &unifier{Placement: p, session: p.Loader.schemas.Begin(ctx), topic: topic, schema: d.KeySchema, format: d.KeyFormat}
+	return &unifier{Placement: p, session: p.Loader.schemas.Begin(ctx), topic: topic, schema: d.KeySchema, format: d.KeyFormat, field: d.KeyField}
 }
 
 func (u *unifier) subject() string { return keySubject(u.Image, u.topic) }
@@ -111,12 +117,12 @@ func (u *unifier) spell(key []byte) ([]byte, error) {
 		return nil, err
 	}
 	if u.speller == nil {
-		u.speller = keyvalue.NewSpeller(u.format)
+		u.speller = keyvalue.NewSpeller(u.format, u.field)
 	}
 	if text != nil {
 		key = text
 	}
-	if key = u.speller.Spell(key); u.schema > 0 {
+	if key = u.speller.Spell(key, text != nil); u.schema > 0 {
 		if encoded, err := u.session.Create(u.schema, key); err == nil || errors.As(err, new(*pipeline.AbortError)) {
 			return encoded, err
 		} else if text != nil { // it keeps its own schema

@@ -203,7 +203,7 @@ func (l *Loader) compile(ctx context.Context, spec Spec, logger *slog.Logger) (_
 	if spec.Rows {
 		p.rows = l.rowStep(spec, own, p.partitioning)
 	} else {
-		p.rows = totalsStep(spec, own)
+		p.rows = l.totalsStep(spec, own)
 	}
 	if spec.Shuffle != nil && !p.partitioning.BareTail { // a tail without stages cannot refuse what the output does not accept
 		p.output = p.partitioning.Output

@@ -6,6 +6,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/schema"
 	"github.com/wasmill/wasmill/core/schema/serde"
 	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/core/stream/lookup"
@@ -31,31 +32,24 @@ func configureRowTotals(spec Spec, index int, s *pipeline.StageSpec) error {
 	return nil
 }
 
-// keepKeys reports whether each result of the stages has the key of their input.
-func (all steps) keepKeys() bool {
-	return !slices.ContainsFunc(all, func(s step) bool { return s.ChangesKeys && !s.KeepsKeys })
-}
-
 // rowStep describes the compiled stages of a derivation on rows.
 func (l *Loader) rowStep(spec Spec, c compiled, by *Partitioning) *rows.Step {
 	from, to := spec.part()
 	s := &rows.Step{
-		Stages: c.run, Aggregate: -1, Tail: spec.Tail, Output: spec.Output,
-		Input: max(slices.IndexFunc(spec.Inputs, func(in metadata.Input) bool { return in.Topic == spec.Topic }), 0),
-		OpenKeys: func(ctx context.Context) rows.Keys {
-			return &rowKeys{Session: l.schemas.Begin(ctx), subject: func() string { return keySubject(l.Image(), spec.Topic) }}
-		},
+		Stages: c.run, Aggregate: -1, Tail: spec.Tail, Output: spec.Output, CountsKeys: by.CountsKeys,
+		Input:    max(slices.IndexFunc(spec.Inputs, func(in metadata.Input) bool { return in.Topic == spec.Topic }), 0),
+		OpenKeys: func(ctx context.Context) rows.Keys { return l.OpenKeys(ctx, spec.Topic) },
 	}
-	before := c.steps
+	before := shuffleStages(c.steps)
 	if at := slices.IndexFunc(c.steps, func(s step) bool { return s.Is(builtin.Aggregates) }); at >= 0 {
-		before, s.KeepsGroups = c.steps[:at], c.steps[at+1:].keepKeys()
+		before, s.KeepsGroups = before[:at], shuffle.KeepKeys(before[at+1:])
 		if at < to {
 			s.Aggregate = at - from
 		} else {
 			s.Output = ""
 		}
 	}
-	s.KeepsKeys = before.keepKeys() && len(spec.Inputs) == 0
+	s.KeepsKeys = shuffle.KeepKeys(before) && len(spec.Inputs) == 0
 	if by.Shuffles() {
 		s.MaxListBytes = metadata.ShuffleMessageBytes - shuffle.MaxOverhead
 		s.Assign = func(ctx context.Context, results []pipeline.Emitted, partitions int32) error {
@@ -69,37 +63,48 @@ func (l *Loader) rowStep(spec Spec, c compiled, by *Partitioning) *rows.Step {
 }
 
 // totalsStep describes the compiled stages of a derivation on events. It returns nil unless one of them gets rows.
-func totalsStep(spec Spec, c compiled) *rows.Step {
+func (l *Loader) totalsStep(spec Spec, c compiled) *rows.Step {
 	from, to := spec.part()
 	at := slices.IndexFunc(spec.Stages[from:to], func(s metadata.Stage) bool { return s.GetsRows })
 	if at < 1 {
 		return nil
 	}
-	return &rows.Step{Stages: c.run, Events: true, Aggregate: at - 1, Output: spec.Output, KeepsGroups: c.steps[from+at:].keepKeys()}
-}
-
-// KeyJSON returns a key of a topic as JSON if it has a schema, and otherwise nil.
-func (l *Loader) KeyJSON(ctx context.Context, topic string, key []byte) ([]byte, error) {
-	session := l.schemas.Begin(ctx)
-	defer session.Close()
-	text, err := session.KeyJSON(nil, key, func() string { return keySubject(l.Image(), topic) })
-	if err != nil {
-		return nil, runError(err)
+	return &rows.Step{
+		Stages: c.run, Events: true, Aggregate: at - 1, Output: spec.Output, KeepsGroups: shuffle.KeepKeys(shuffleStages(c.steps[from+at:])),
+		OpenKeys: func(ctx context.Context) rows.Keys { return l.OpenKeys(ctx, spec.Topic) },
 	}
-	return text, nil
 }
 
-// rowKeys implements rows.Keys.
-type rowKeys struct {
-	*serde.Session
+// OpenKeys returns a decoder of the keys of a topic, which must be closed.
+func (l *Loader) OpenKeys(ctx context.Context, topic string) rows.Keys {
+	return &topicKeys{session: l.schemas.Begin(ctx), subject: func() string { return keySubject(l.Image(), topic) }}
+}
+
+// topicKeys implements rows.Keys.
+type topicKeys struct {
+	session *serde.Session
 	subject func() string
 	text    []byte
 }
 
-func (k *rowKeys) JSON(key []byte) (_ []byte, err error) {
-	k.text, err = k.KeyJSON(k.text, key, k.subject)
+func (k *topicKeys) JSON(key []byte) (_ []byte, err error) {
+	k.text, err = k.session.KeyJSON(k.text, key, k.subject)
 	return k.text, err
 }
+
+func (k *topicKeys) Respell(key, like []byte) ([]byte, error) {
+	own, _ := schema.ID(key)
+	id, _ := schema.ID(like)
+	if own == id || !serde.MayHaveSchema(key) || !serde.MayHaveSchema(like) {
+		return key, nil
+	}
+	if respelled, err := k.session.Respell(key, id); respelled != nil || err != nil {
+		return respelled, err
+	}
+	return key, nil
+}
+
+func (k *topicKeys) Close() { k.session.Close() }
 
 // openForRows implements rows.Step.OpenTables.
 func (b *bindings) openForRows(ctx context.Context, stage int) (rows.Tables, error) {

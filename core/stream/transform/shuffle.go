@@ -82,7 +82,7 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec, all steps) (_ *P
 		p.OnlyClosedWindows = all[i].timing().OnlyTimers
 	}
 	if p.CountsKeys = shuffle.CountsKeys(stages); spec.Rows { // package rows has its own rules for keys, and none for time
-		keepsPlaces := spec.Shuffle == nil && all.keepKeys() && !p.Aggregates
+		keepsPlaces := spec.Shuffle == nil && shuffle.KeepKeys(stages) && !p.Aggregates
 		p = &Partitioning{Output: spec.Output, Rows: true, KeepsPlaces: keepsPlaces, CountsKeys: p.CountsKeys}
 		p.ComparesKeys = !spec.Tail // the spellings of a key are one row
 	}

@@ -62,8 +62,8 @@ type comparison struct {
 	decoder    *record.Decoder
 }
 
-func newComparison(store *statestore.Copy, keys identities) *comparison {
-	return &comparison{store: store, keys: keys, batch: store.NewBatch(), decoder: record.NewDecoder(record.Limits{})}
+func newComparison(store *statestore.Copy) *comparison {
+	return &comparison{store: store, batch: store.NewBatch(), decoder: record.NewDecoder(record.Limits{})}
 }
 
 // add takes the next record of a partition. foreign marks a stored row that a producer may have written.
@@ -74,7 +74,7 @@ func (c *comparison) add(ctx context.Context, to side, number int32, r record.Re
 	if c.lettersOf != "" {
 		identity = c.originOf(&r)
 	} else if r.Key != nil {
-		identity, err = c.keys.of(ctx, r.Key)
+		identity, err = c.keys.of(r.Key)
 		serial = xxhash.Sum64(r.Key)
 	}
 	if identity == nil || err != nil {

@@ -29,7 +29,7 @@ func TestChangesMakeTheOutputEqualToItsStandIn(t *testing.T) {
 		key    string
 		number int32
 	}
-	c, random, tables := newComparison(local, identities{}), rand.New(rand.NewPCG(1, 2)), [2]map[place]string{{}, {}}
+	c, random, tables := newComparison(local), rand.New(rand.NewPCG(1, 2)), [2]map[place]string{{}, {}}
 	apply := func(to side, number int32, r *record.Record) {
 		if tables[to][place{string(r.Key), number}] = string(r.Value); r.Value == nil {
 			delete(tables[to], place{string(r.Key), number})

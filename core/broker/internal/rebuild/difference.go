@@ -51,9 +51,7 @@ func (r *run) newDifference(b *metadata.Rebuild, s metadata.StandIn) (*differenc
 	if err != nil {
 		return nil, err
 	}
-	d.rows = newComparison(store, identities{decode: func(ctx context.Context, key []byte) ([]byte, error) {
-		return r.Loader.KeyJSON(ctx, s.Topic, key)
-	}})
+	d.rows = newComparison(store)
 	if s.Letters {
 		d.rows.lettersOf = r.name
 	}
@@ -84,10 +82,14 @@ func (d *difference) load(ctx context.Context) (err error) {
 	if d.others, err = d.claim(ctx, partition.OthersOrigin); err != nil {
 		return err
 	}
-	if err := d.read(ctx, d.output, func(p piece) error { return d.add(ctx, stored, p) }); err != nil {
+	if err := d.read(ctx, d.output, d.before, func(p piece) error { return d.add(ctx, stored, p) }); err != nil {
 		return err
 	}
-	if err := d.read(ctx, d.standIn, func(p piece) error { return d.admit(ctx, p) }); err != nil {
+	ends, err := d.ends(ctx, d.standIn, true)
+	if err != nil {
+		return err
+	}
+	if err := d.read(ctx, d.standIn, ends, func(p piece) error { return d.admit(ctx, p) }); err != nil {
 		return err
 	}
 	return d.rows.flush(ctx)
@@ -153,9 +155,8 @@ type piece struct {
 	from   int64
 }
 
-// read visits the batches that a topic has now, in the order of each partition. They are valid during the visit.
-func (d *difference) read(ctx context.Context, t *metadata.Topic, visit func(piece) error) error {
-	ends, err := d.ends(ctx, t, true)
+// read visits the batches of a topic at least up to some ends, in the order of each partition. They are valid during the visit.
+func (d *difference) read(ctx context.Context, t *metadata.Topic, ends []int64, visit func(piece) error) (err error) {
 	next := make([]int64, t.Partitions)
 	for err == nil && !slices.EqualFunc(next, ends, func(at, end int64) bool { return at >= end }) {
 		err = d.Log.Fetch(ctx, t, slices.Clone(next), lastPoll, func(number int32, f *lookup.Fetched) error {
@@ -202,6 +203,9 @@ func (d *difference) eachRecord(ctx context.Context, p piece, visit func(*record
 }
 
 func (d *difference) add(ctx context.Context, to side, p piece) error {
+	keys := d.Loader.OpenKeys(ctx, d.output.Name)
+	defer keys.Close()
+	d.rows.keys.decode = keys.JSON
 	return d.eachRecord(ctx, p, func(r *record.Record) error {
 		offset := p.batch.BaseOffset() + int64(r.OffsetDelta)
 		return d.rows.add(ctx, to, p.number, *r, to == stored && !d.lossy && (offset < d.others[p.number] || offset >= d.before[p.number]))

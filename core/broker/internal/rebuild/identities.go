@@ -1,8 +1,6 @@
 package rebuild
 
 import (
-	"context"
-
 	"github.com/wasmill/wasmill/core/schema/jsondoc"
 	"github.com/wasmill/wasmill/core/schema/keyvalue"
 	"github.com/wasmill/wasmill/core/schema/serde"
@@ -12,17 +10,17 @@ import (
 // omits the name of a single field, and all names of a key with a schema, which can rename them. Different keys that share an
 // identity are still compared separately.
 type identities struct {
-	// decode returns a key with a schema as JSON, or nil for any other key.
-	decode func(ctx context.Context, key []byte) ([]byte, error)
+	// decode is rows.Keys.JSON for the batch at hand.
+	decode func(key []byte) ([]byte, error)
 
 	normalizer keyvalue.Normalizer
 	doc        jsondoc.Doc
 }
 
 // of returns the identity of a key, which is never nil, and is valid until the next call.
-func (i *identities) of(ctx context.Context, key []byte) ([]byte, error) {
+func (i *identities) of(key []byte) ([]byte, error) {
 	if serde.MayHaveSchema(key) {
-		decoded, err := i.decode(ctx, key)
+		decoded, err := i.decode(key)
 		if err != nil {
 			return nil, err
 		}

@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"encoding/binary"
 	"slices"
 	"time"
 	"uuid"
 
 	"github.com/wasmill/wasmill/core/connect/sink/postgres/rows"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/schema/keyvalue"
 )
 
 // Partitions are delivered independently, so an old record of a key can arrive after a new one from another partition. For
@@ -20,16 +20,12 @@ import (
 const sweepEvery = time.Hour
 
 // versionOf orders the records of different partitions as lookup tables do.
-func (s *session) versionOf(r *pending) (v rows.Version) {
-	partitions, home := s.partitions.Load(), int32(0)
-	if record.PartitionForKey(r.Key, partitions) == s.number {
-		home = partitions
+func (s *session) versionOf(r *pending) rows.Version {
+	v := keyvalue.Version{Generation: s.env.Generation(s.number, r.offset), Timestamp: r.Timestamp, Deletes: r.Value == nil, Partition: s.number}
+	if partitions := s.partitions.Load(); record.PartitionForKey(r.Key, partitions) == s.number {
+		v.Home = partitions
 	}
-	binary.BigEndian.PutUint32(v[0:], uint32(s.env.Generation(s.number, r.offset)))
-	binary.BigEndian.PutUint64(v[4:], uint64(r.Timestamp)^1<<63)
-	binary.BigEndian.PutUint32(v[12:], uint32(home))
-	binary.BigEndian.PutUint32(v[16:], uint32(s.number))
-	return v
+	return v.Rank()
 }
 
 // isAlone reports whether no other partition can have written to the table, or will before this transaction ends. The
