@@ -147,8 +147,8 @@ func (a *assembly) composeReconciler(to produce.Destinations, shares *catalog.Gu
 		AnswerLogs: derivestate.AnswerLogs{Changelogs: &a.changelogs},
 		OnSettled:  a.settler.Notify, Route: to.Phases.Route, Halt: a.changes.HaltDerivation, Logger: a.logger,
 		Load: a.reconciler.LoadDerivation, Guard: a.reconciler.DerivationGuard, ManualTime: o.ManualTime,
-		NoteStrays: a.noteStrays,
-		Write:      produce.Inbound{Destinations: to, Guests: shares}.WriteDerived,
+		NoteStrays: a.noteStrays, Skip: a.changes.SkipRecord,
+		Write: produce.Inbound{Destinations: to, Guests: shares}.WriteDerived,
 		Flow: &derive.FlowOptions{
 			LinkCurrent: a.links.Current, LinkLanes: a.links.Lanes, NoteRoutes: a.changes.NoteRoutes,
 			SinceDelay: a.delays.Since, Lanes: a.lanes, UnstoredFed: a.links.UnstoredFed, StoreFed: a.links.StoreFed,

@@ -265,7 +265,7 @@ func (c PutDerivation) kind() (string, int) {
 }
 func (c AlterDerivation) kind() (string, int) {
 	return "alter_derivation", max(since(2, c.Grouping != nil || c.Skip != nil), since(3, c.Skip != nil && c.Skip.Topic != ""),
-		since(4, c.Grouping.hasKeyValues()))
+		since(4, c.Grouping.hasKeyValues() || c.Skip != nil && c.Skip.Replaced))
 }
 
 // pausesOrIdentifies reports whether a stage has on_error=pause or an id.

@@ -22,6 +22,17 @@ const (
 // OnRows reports whether a derivation, or the one that d is a step of, reads rows.
 func (d *Derivation) OnRows() bool { return d.Reading == ReadsRows }
 
+// FollowsTables reports whether a stage of a derivation or step runs rows through lookup tables, so that they change its results.
+func (d *Derivation) FollowsTables() bool {
+	rows := d.OnRows()
+	for _, s := range d.Stages {
+		if rows = rows || s.GetsRows; rows && len(s.Tables) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // RowGrouping says which results of a derivation on rows must meet in one partition. The broker computes it, as it does Grouping.
 type RowGrouping struct {
 	// Stage is the index of the aggregate, or the number of stages if there is none.

@@ -20,6 +20,8 @@ type Skip struct {
 	// Version is the derivation's at the time of the skip. A later version can fail at another stage, and so pauses again.
 	Version         uint64 `json:"version"`
 	DeadLetterTopic string `json:"dead_letter_topic,omitempty"` // empty: the record is discarded
+	// Replaced means that the source has a later version of the row. The row keeps its results until then. It needs DefaultsVersion.
+	Replaced bool `json:"replaced,omitempty"`
 }
 
 // Names reports whether the skip is for a record.

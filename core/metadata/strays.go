@@ -49,7 +49,8 @@ type NoteStrays struct {
 	RuledOut Partitioners `json:"ruled_out,omitempty"`
 	// Foreign means that the record is no stray even then, because a user's module may keep its state by partition.
 	Foreign bool `json:"foreign,omitempty"`
-	// Fed is set, alone, if the source is linked and has Topic.Fed. Stream time then needs ticks.
+	// Fed is set, alone, if the source is linked and has Topic.Fed. Stream time then needs ticks. So do totals
+	// that follow lookup tables.
 	Fed bool `json:"fed,omitempty"`
 	// Overtaken is set, alone, to the position of a record; see Shuffle.Overtakes.
 	Overtaken string `json:"overtaken,omitempty"`

@@ -3,9 +3,11 @@ package rows
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/record"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
@@ -54,6 +56,97 @@ func TestAnUnusableRowPausesAndCanBeSkipped(t *testing.T) {
 	s.history("sums")
 	if a := harness.Must(s.c.Derivation(t.Context(), "sums"))(t).Account; a.Records != 5 || a.Rejected.Records != 1 {
 		t.Errorf("%+v", a)
+	}
+}
+
+func TestACorrectedRowEndsThePause(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, "aggregate", "compute")
+	s.table("orders", 2)
+	double := from("orders", stage("compute", `{"value":"value.amount * 2"}`))
+	double.Reads = "rows"
+	s.derive("sums", from("orders", sumBy("value.g"), onlySum), 1)
+	s.derive("doubled", double, 1)
+	s.write("orders", row("a", `{"g":"x","amount":1}`), row("b", `{"g":"x","amount":2}`))
+	s.expect("sums", map[string]any{"x": 3})
+	s.write("orders", row("a", `{"g":"x","amount":"many"}`), row("a", `{"g":"x","amount":"more"}`))
+	s.awaitPause("sums")
+	s.awaitPause("doubled")
+	s.crash(0)
+	s.write("orders", row("a", `{"g":"x","amount":8}`))
+	s.expect("sums", map[string]any{"x": 10})
+	s.expect("doubled", map[string]any{"a": 16, "b": 4})
+	if sums, a := s.history("sums")["x"], s.history("doubled")["a"]; sums[len(sums)-2] != "3" || !slices.Equal(a, []string{"2", "16"}) {
+		t.Errorf("the row has lost its results on the way: the sums are %q, and the doubles %q", sums, a)
+	}
+
+	// A rebuild meets the bad versions again, unless they are compacted.
+	s.write("orders", row("c", `{"amount":"none"}`), row("c", ""))
+	s.derive("later", double, 1)
+	s.rebuild("doubled", client.RebuildSpec{})
+	s.expect("later", map[string]any{"a": 16, "b": 4})
+	s.expect("doubled", map[string]any{"a": 16, "b": 4})
+}
+
+func TestRunningTotalsFollowATable(t *testing.T) {
+	t.Parallel()
+	s := siteWith(t, harness.Options{Args: []string{"--allow-outbound", "127.0.0.0/8"}})
+	s.table("rates", 1)
+	s.write("rates", row("ann", `{"rate":2}`))
+	origin := siteWith(t, harness.Options{})
+	for name, partitions := range map[string]int32{"wide": 3, "narrow": 1, "linked": 1} {
+		at := s
+		if name == "linked" {
+			at = origin
+		}
+		harness.CreateTopic(t, at.c, client.TopicSpec{Name: name, Partitions: partitions})
+		at.partitions[name] = partitions
+		at.write(name, row("1", `{"account":"ann","amount":5}`), row("2", `{"account":"bob","amount":7}`))
+	}
+	link := api.LinkSpec{From: api.KafkaConnection{Brokers: []string{origin.cluster.Brokers[0].Kafka}}, Topics: []string{"linked"}}
+	harness.Must(s.c.Links().Put(t.Context(), "origin", link))(t)
+	s.retry(func(ctx context.Context) error {
+		_, err := s.c.Topic(ctx, "linked")
+		return err
+	})
+	expect := func(want map[string]any) {
+		t.Helper()
+		for _, source := range []string{"wide", "narrow", "linked"} {
+			s.expect(source+"-fees", want)
+		}
+	}
+	for _, source := range []string{"wide", "narrow", "linked"} {
+		spec := from(source, sumBy("value.account"), stage("lookup", `{"table":"rates","fields":["rate"],"missing":"drop"}`),
+			stage("compute", `{"value":"value.fields.amount.sum * value.rate"}`))
+		spec.Output = source + "-fees"
+		s.table(spec.Output, 2)
+		harness.Must(s.c.PutDerivation(t.Context(), spec.Output, spec))(t)
+	}
+	expect(map[string]any{"ann": 10})
+	s.write("rates", row("ann", `{"rate":3}`), row("bob", `{"rate":1}`))
+	expect(map[string]any{"ann": 15, "bob": 7})
+	s.cluster.Brokers[0].Kill(t)
+	s.c = s.cluster.Brokers[0].Restart(t).Client(t)
+	s.write("rates", row("bob", ""))
+	expect(map[string]any{"ann": 15})
+	s.history("wide-fees")
+}
+
+func TestTotalsDoNotFollowTheirOwnResults(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, "aggregate", "compute", "lookup")
+	harness.CreateTopic(t, s.c, client.TopicSpec{Name: "visits", Partitions: 1})
+	s.partitions["visits"] = 1
+	s.table("counts", 1)
+	spec := from("visits", stage("aggregate", `{}`), stage("lookup", `{"table":"counts","into":"before"}`))
+	spec.Output = "counts"
+	harness.Must(s.c.PutDerivation(t.Context(), "counts", spec))(t)
+	s.write("visits", row("ann", `{}`))
+	s.settle()
+	s.write("visits", row("bob", `{}`))
+	s.settle()
+	if values := s.history("counts")["ann"]; len(values) != 1 {
+		t.Errorf("one event has written %q", values)
 	}
 }
 

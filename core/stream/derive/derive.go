@@ -58,6 +58,8 @@ type Options struct {
 	OnSettled func()
 	// Halt proposes the pause of a derivation, so that it outlasts restarts and leaders.
 	Halt func(context.Context, metadata.HaltDerivation) error
+	// Skip proposes the resume of a derivation whose bad row has been corrected. Without it, the derivation stays paused.
+	Skip func(context.Context, metadata.AlterDerivation) error
 	// NoteStrays proposes the command. Without it, the source of a stateful derivation is not checked.
 	NoteStrays func(context.Context, metadata.NoteStrays) error
 	// Route begins the phase in which records are written to other topics, and returns how to end it.

@@ -83,8 +83,8 @@ func (t *task) pauseFor(ctx context.Context, err error) bool {
 		text += ": " + paused.message + "; the record belongs to an interrupted write, which a new version cannot finish: " +
 			"create or correct its destination and resume the derivation, or replay the derivation"
 	} else if paused != nil && t.Meta.OnRows() {
-		text += ": " + paused.message + "; correct a lookup table or the destination and resume the derivation, or change the stage, " +
-			"or skip this version of the row, which a corrected one then replaces"
+		text += ": " + paused.message + "; write a corrected version of the row, or correct a lookup table or the destination and " +
+			"resume the derivation, or change the stage, or skip the row"
 	} else if paused != nil {
 		text += ": " + paused.message + "; correct the stage or its destination and resume the derivation, " +
 			"or pass the record with on_error=dead_letter"

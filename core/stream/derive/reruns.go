@@ -9,6 +9,7 @@ import (
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/storage/partition"
 	"github.com/wasmill/wasmill/core/stream/derive/internal/commit"
+	"github.com/wasmill/wasmill/core/stream/derive/internal/eventtime"
 	"github.com/wasmill/wasmill/core/stream/derive/internal/step"
 	"github.com/wasmill/wasmill/core/stream/lookup"
 	"github.com/wasmill/wasmill/core/stream/rows"
@@ -16,27 +17,27 @@ import (
 	"github.com/wasmill/wasmill/wasm/state"
 )
 
-// reruns makes a task on rows follow its lookup tables. It names the rows whose answers have changed in a tick, and they run again
-// when the task reads that tick. A repetition therefore runs the same rows at the same offset.
+// reruns makes the rows of a task, which may be totals of events, follow its lookup tables. It names the rows whose answers have changed
+// in a tick, and they run again when the task reads that tick. A repetition therefore runs the same rows at the same offset.
 //
 // Nothing about the changes is stored: a task that resumes checks all rows. The methods accept a nil receiver.
 type reruns struct {
 	step.Partition
 	commit  *commit.Writer
-	watcher *lookup.Watcher // nil unless the task's version has tables
+	watcher *lookup.Watcher // nil unless the task's version runs rows through tables
 
 	scanner  rows.Scanner
 	scanning atomic.Bool // the scanner has changes that it has taken from the watcher
 	unread   int64       // the source offset after the last tick
 }
 
-// newReruns returns nil unless a version of the step runs rows through lookup tables.
+// newReruns returns nil unless a version of the step reads lookup tables.
 func newReruns(p step.Partition, w *commit.Writer) *reruns {
-	if !p.Meta.OnRows() || !readsTables(p.Meta) {
+	if !readsTables(p.Meta) {
 		return nil
 	}
 	r := &reruns{Partition: p, commit: w}
-	if p.Pipeline.ReadsTables() {
+	if p.Pipeline.ReadsTables() && p.Meta.FollowsTables() {
 		r.watcher = p.Pipeline.WatchTables()
 	}
 	r.checkAll()
@@ -44,6 +45,11 @@ func newReruns(p step.Partition, w *commit.Writer) *reruns {
 }
 
 func (r *reruns) watches() bool { return r != nil && r.watcher != nil }
+
+// needsShuffle reports whether the ticks must go to a shuffle topic, because the source is linked and takes none.
+func (r *reruns) needsShuffle() bool {
+	return r.watches() && r.Meta.Step == nil && !r.Meta.OnRows() && !r.commit.Repeating() && eventtime.IsLinked(r.Image(), r.Meta.Topic)
+}
 
 func (r *reruns) release() {
 	if r.watches() {

@@ -114,7 +114,7 @@ func (s *segment) run(ctx context.Context, f partition.Fetched) (next int64, err
 	if s.state = changes.state; s.state != nil {
 		ctx = pipeline.WithState(ctx, s.state)
 	}
-	if s.onRows() {
+	if s.pipeline.Rows() != nil {
 		ctx = s.withRows(ctx)
 	}
 	if next, err = s.transform(ctx, f); err == nil && s.pausedAtOnce() {
@@ -145,8 +145,9 @@ func (s *segment) run(ctx context.Context, f partition.Fetched) (next int64, err
 	return next, s.write(ctx, outputs, next)
 }
 
-// withRows returns the context for the runs of a derivation on rows.
+// withRows returns the context for the runs of stages that get rows.
 func (s *segment) withRows(ctx context.Context) context.Context {
+	s.rows.Replaced = s.isReplaced
 	if source := s.task.SourceTopic(); s.pipeline.Partitioning().Shuffles() {
 		s.rows.Partitions, s.rows.Sources = s.Output.Partitions, s.Plan.Sources
 		s.rows.Generation = func(offset int64) int32 { return cmp.Or(source, &metadata.Topic{}).Generation(s.task.Number, offset) }

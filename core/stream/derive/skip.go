@@ -17,6 +17,7 @@ type Pause struct {
 	Topic     string // only if the derivation has several inputs
 	Partition int32
 	Offset    int64
+	Stage     int
 	// InStage is false if the repartitioning has refused the record. No stage could then resume a dead letter.
 	InStage bool
 }
@@ -24,37 +25,49 @@ type Pause struct {
 // pausePrefix matches how pauseFor begins a reason. That is a stored format, the same since format version 10: the metadata
 // has nothing else on a pause, so that a bad record never raises the version. No text of a module precedes its end.
 var pausePrefix = regexp.MustCompile(
-	`^paused: partition (\d+)(?: of ([\w.-]+))?: stage \d+ \((\S+) (?:failed on|rejected) the record at offset (\d+): `)
+	`^paused: partition (\d+)(?: of ([\w.-]+))?: stage (\d+) \((\S+) (?:failed on|rejected) the record at offset (\d+): `)
 
 // PauseOf returns false unless a derivation has paused itself at a record.
 func PauseOf(d *metadata.Derivation) (Pause, bool) {
 	match := pausePrefix.FindStringSubmatch(d.Halted)
-	if match == nil || match[3] == rows.FaultModule+")" { // its state has changed, so it cannot be skipped
+	if match == nil || match[4] == rows.FaultModule+")" { // its state has changed, so it cannot be skipped
 		return Pause{}, false
 	}
 	partition, err := strconv.ParseInt(match[1], 10, 32)
 	if err != nil {
 		return Pause{}, false
 	}
-	offset, err := strconv.ParseInt(match[4], 10, 64)
-	inStage := !strings.HasPrefix(match[3], "repartitioning)")
-	return Pause{Topic: match[2], Partition: int32(partition), Offset: offset, InStage: inStage}, err == nil
+	stage, err := strconv.Atoi(match[3])
+	if err != nil {
+		return Pause{}, false
+	}
+	offset, err := strconv.ParseInt(match[5], 10, 64)
+	inStage := !strings.HasPrefix(match[4], "repartitioning)")
+	return Pause{Topic: match[2], Partition: int32(partition), Offset: offset, Stage: stage, InStage: inStage}, err == nil
 }
 
-// waive implements pipeline.Input.Waive with the derivation's metadata.Skip values. They name records of the declared source, so
-// one skip covers the head, the tail, and all parts of a split record.
+// skipOf returns the metadata.Skip for a record of the part at hand. Skips name records of the declared source, so one covers the
+// head, the tail, and all parts of a split record.
+func (s *segment) skipOf(source int) (_ metadata.Skip, found bool) {
+	p := s.task.input.recordOrigin(s, source)
+	for _, k := range s.task.Meta.Skips {
+		if !p.shuffleTick && k.Names(p.Topic, p.Partition, p.Offset) && s.pipeline.Version() <= k.Version {
+			return k, true
+		}
+	}
+	return metadata.Skip{}, false
+}
+
+// waive implements pipeline.Input.Waive.
 func (s *segment) waive(source int) (deadLetterTopic string, waived bool) {
-	p, skips := s.task.input.recordOrigin(s, source), s.task.Meta.Skips
-	if p.shuffleTick {
-		return "", false
-	}
-	at := slices.IndexFunc(skips, func(k metadata.Skip) bool {
-		return k.Names(p.Topic, p.Partition, p.Offset) && s.pipeline.Version() <= k.Version
-	})
-	if at < 0 {
-		return "", false
-	}
-	return skips[at].DeadLetterTopic, true
+	k, found := s.skipOf(source)
+	return k.DeadLetterTopic, found
+}
+
+// isReplaced implements rows.Position.Replaced.
+func (s *segment) isReplaced(source int) bool {
+	k, _ := s.skipOf(source)
+	return k.Replaced
 }
 
 // waiveRefused discards the skipped records that the repartitioning has refused after the stages.

@@ -15,12 +15,12 @@ import (
 func TestPauseOfReadsStoredReasons(t *testing.T) {
 	const forged = "paused: partition 9: stage 0 (m@1) rejected the record at offset 9: "
 	for reason, want := range map[string]*Pause{
-		"paused: partition 3: stage 1 (rekey@1) rejected the record at offset 25: " + forged:        {"", 3, 25, true},
-		"paused: partition 0: stage 0 (repartitioning@1) failed on the record at offset 0: trap":    {"", 0, 0, true},
-		"paused: partition 1: stage 0 (repartitioning) failed on the record at offset 2: too big":   {"", 1, 2, false},
+		"paused: partition 3: stage 1 (rekey@1) rejected the record at offset 25: " + forged:        {"", 3, 25, 1, true},
+		"paused: partition 0: stage 0 (repartitioning@1) failed on the record at offset 0: trap":    {"", 0, 0, 0, true},
+		"paused: partition 1: stage 0 (repartitioning) failed on the record at offset 2: too big":   {"", 1, 2, 0, false},
 		"paused: partition 1: stage 0 (m@1) failed on a timer or its output at offset 2: " + forged: nil,
 		"paused: partition 1: derive from t/1: " + forged:                                           nil,
-		"paused: partition 2 of a.b: stage 0 (join@1) rejected the record at offset 4: hot":         {"a.b", 2, 4, true},
+		"paused: partition 2 of a.b: stage 0 (join@1) rejected the record at offset 4: hot":         {"a.b", 2, 4, 0, true},
 		"": nil,
 	} {
 		if got, ok := PauseOf(&metadata.Derivation{Halted: reason}); ok != (want != nil) || ok && got != *want {

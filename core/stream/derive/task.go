@@ -32,7 +32,7 @@ type task struct {
 	time    *eventtime.State
 	state   *checkpointer
 	answers *answerLog
-	reruns  *reruns // nil unless rows read lookup tables
+	reruns  *reruns // nil unless stages read lookup tables
 	groups  *groupCheck
 	counts  *outcomeCounts
 	linger  linger
@@ -59,6 +59,12 @@ func (t *task) process(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if t.Meta.Held && !t.commit.Repeating() { // no record of this version may follow the switch of a deployment
 			return t.hold(ctx)
+		}
+		if t.reruns.needsShuffle() && t.options.NoteStrays != nil {
+			if err := t.groups.Propose(ctx, metadata.NoteStrays{Fed: true}); err != nil {
+				return err
+			}
+			continue
 		}
 		moved, err := t.advance(ctx)
 		if err == nil {
@@ -187,6 +193,7 @@ func (t *task) rest(ctx context.Context) error {
 	}
 	t.clearFailure()
 	t.stopped.Store(!t.commit.Repeating() && t.commit.Unverified() == nil)
+	t.resumeWhenCorrected(ctx)
 	<-ctx.Done()
 	return ctx.Err()
 }

@@ -57,11 +57,10 @@ func (s *segment) isTick() bool { return s.state != nil && s.state.Tick != nil }
 
 // applyTick is applyBatch for a tick. The ticks of other derivations have no effect.
 func (s *segment) applyTick(ctx context.Context, x *transform.Transformer, batch record.Batch) (next int64, err error) {
-	switch {
-	case !s.isStateful():
-	case s.onRows():
+	if s.isStateful() && s.pipeline.Rows() != nil {
 		s.state.Tick, s.rows.Reruns, err = s.task.reruns.parseTick(batch)
-	default:
+	}
+	if s.isStateful() && !s.onRows() && !s.isTick() && err == nil {
 		s.state.Tick, err = s.task.time.ParseTick(batch)
 	}
 	if !s.isTick() {

@@ -148,7 +148,7 @@ func (r *run) remember(p *phase, changes []change) error {
 		for n < len(asked) && p.changes[asked[n].source] == i {
 			n++
 		}
-		if c := &changes[i]; r.takes(c.source) {
+		if c := &changes[i]; r.takes(c.source) && !c.void {
 			c.final = c.final && n == 0
 			if err := r.rememberRow(c, asked[:n], &tables); err != nil {
 				return err

@@ -65,6 +65,8 @@ type Position struct {
 	Partitions, Sources int32
 	// Generation is metadata.Topic.Generation for an offset of the task's partition.
 	Generation func(offset int64) int32
+	// Replaced reports whether an input record, for which Input.Waive holds, has a later version in the source. It may be nil.
+	Replaced func(source int) bool
 	// Reruns is a result of Scanner.Next during the run of a tick, and otherwise empty.
 	Reruns []byte
 }
@@ -83,6 +85,7 @@ type change struct {
 	origin  origin
 	results []result
 	final   bool // no change of the row can follow, so nothing about it is stored
+	void    bool // it is unusable and Position.Replaced, so the row keeps its former results
 }
 
 // result is one record that a row contributes.
@@ -132,10 +135,14 @@ func (s *Step) Run(ctx context.Context, in pipeline.Input, out *pipeline.Result)
 	mark := r.state.Table.Mark()
 	r.store.begin(r.state.Table)
 	defer r.release()
-	if s.Events {
-		err = r.totalEvents(pipeline.WithState(ctx, outer))
-	} else {
+	switch {
+	case !s.Events:
 		err = r.replaceRows()
+	case len(r.position.Reruns) > 0:
+		r.recall()
+		err = r.replaceGroups()
+	default:
+		err = r.totalEvents(pipeline.WithState(ctx, outer))
 	}
 	if err == nil {
 		err = r.commit()
@@ -221,13 +228,16 @@ func (r *run) offsetOf(source int) int64 {
 }
 
 func (r *run) taken(changes []change) []change {
-	return slices.DeleteFunc(changes, func(c change) bool { return !r.takes(c.source) })
+	return slices.DeleteFunc(changes, func(c change) bool { return c.void || !r.takes(c.source) })
 }
 
 // faultOf adds the fault of a stage on a change, if the run takes it. The offset of a tick tells a user nothing, so the key is named.
 func (r *run) faultOf(c *change, f pipeline.Fault) {
 	if len(r.position.Reruns) > 0 {
 		f.Message = fmt.Sprintf("a lookup table has changed, so the row with the key %.64q runs again: %s", c.row.Key, f.Message)
+	}
+	if f.Waived && c.origin.id[0] == kindRow && r.position.Replaced != nil {
+		c.void = r.position.Replaced(c.source)
 	}
 	if f.Source = c.source; r.takes(c.source) {
 		r.addFault(f)

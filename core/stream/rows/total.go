@@ -37,6 +37,7 @@ func (r *run) total() error {
 		for i := range slices.Backward(r.rows) {
 			r.store.entry(&r.rows[i]).set(sectionTotaled, former[i])
 		}
+		r.rows = slices.DeleteFunc(r.rows, func(c change) bool { return c.void })
 	}
 	for _, f := range p.result.Faults {
 		if takesBack(&p.records[f.Source]) {

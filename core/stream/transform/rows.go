@@ -69,10 +69,14 @@ func (l *Loader) totalsStep(spec Spec, c compiled) *rows.Step {
 	if at < 1 {
 		return nil
 	}
-	return &rows.Step{
+	s := &rows.Step{
 		Stages: c.run, Events: true, Aggregate: at - 1, Output: spec.Output, KeepsGroups: shuffle.KeepKeys(shuffleStages(c.steps[from+at:])),
 		OpenKeys: func(ctx context.Context) rows.Keys { return l.OpenKeys(ctx, spec.Topic) },
 	}
+	if c.tables != nil {
+		s.OpenTables = c.tables.openForRows
+	}
+	return s
 }
 
 // OpenKeys returns a decoder of the keys of a topic, which must be closed.

@@ -203,7 +203,7 @@ func (g groupings) ownTable(d definition) string {
 		if e.To == flow.Derivation.Named(d.name) || e.Possible {
 			return false
 		}
-		return e.Kind != flow.Lookup || e.To.Kind == flow.Derivation && g.Image.Derivation(e.To.Name).OnRows() // only rows follow tables
+		return e.Kind != flow.Lookup || e.To.Kind == flow.Derivation && g.Image.Derivation(e.To.Name).FollowsTables()
 	}
 	written := g.destinations(d)
 	for _, n := range append(written, g.Graph.Downstream(propagates, written...)...) {

@@ -20,6 +20,9 @@ func (svc *Derivations) markTotalsAsRows(ctx context.Context, c *metadata.PutDer
 	if err != nil || at < 0 || !g.reachTable(ctx, d.name, g.destinations(d)) {
 		return err
 	}
+	if g.ownTable(definition{d.name, d.output, d.sources, d.stages[at:]}) != "" { // as rows, the totals could change without end
+		return nil
+	}
 	// New keys need a single partition, to which the totals of a stored derivation cannot move.
 	old := g.Image.Derivation(c.Name)
 	c.Stages[at].GetsRows = shuffle.KeepKeys(traitsOf(d.stages[at:])) || old == nil || !old.KeepsState(g.Image) || hasOneState(g.Image, old)

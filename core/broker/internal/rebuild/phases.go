@@ -191,7 +191,7 @@ func (r *run) reachRows(ctx context.Context, patience time.Duration) error {
 	}
 	until := time.Now().Add(patience)
 	return r.eachStep(heads, func(step *metadata.Derivation, source *metadata.Topic) error {
-		if !step.OnRows() || !slices.ContainsFunc(step.Stages, func(s metadata.Stage) bool { return len(s.Tables) > 0 }) {
+		if !step.FollowsTables() {
 			return nil
 		}
 		settled := map[int32]bool{}

@@ -220,6 +220,12 @@ func (p *Proposer) HaltDerivation(ctx context.Context, c metadata.HaltDerivation
 	return err
 }
 
+// SkipRecord is derive.Options.Skip. Like HaltDerivation, it does not wait for the reconciler.
+func (p *Proposer) SkipRecord(ctx context.Context, c metadata.AlterDerivation) error {
+	_, err := p.Propose(ctx, c)
+	return err
+}
+
 // NoteRoutes is derive.FlowOptions.NoteRoutes.
 func (p *Proposer) NoteRoutes(ctx context.Context, c metadata.NoteRoutes) error {
 	_, err := p.Propose(ctx, c)
