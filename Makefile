@@ -35,9 +35,14 @@ PACKAGES  ?= ./...
 TESTFLAGS ?=
 # Most slow tests wait for elections and timeouts, so twice as many packages and tests run at once as there are CPUs.
 TESTJOBS  ?= $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
-# make vet runs every analyzer, so go test does not repeat its subset.
+# Tests and their brokers share the machine code of modules: see wasm/compile/shared.go. .ci/run starts with none.
+export TEST_LDFLAGS := -X=github.com/wasmill/wasmill/wasm/compile.sharedDir=$(CURDIR)/$(BIN)/test/code
+# The compiler needs a seventh less time with this setting. Tests and brokers must not inherit it.
+FEWER_COLLECTIONS := -toolexec='env GOGC=400'
+# make vet and make lint run every analyzer, so go test does not repeat its subset.
+GOTESTFLAGS := -vet=off $(FEWER_COLLECTIONS) -ldflags=$(TEST_LDFLAGS)
 RUNTESTS   = $(GO) test
-GOTEST     = $(RUNTESTS) -vet=off -p $(TESTJOBS) -parallel $(TESTJOBS)
+GOTEST     = $(RUNTESTS) $(GOTESTFLAGS) -p $(TESTJOBS) -parallel $(TESTJOBS)
 # Tests that start broker processes share this binary.
 TEST_BINARY := $(CURDIR)/$(BIN)/test/wasmill
 WITH_BINARY := TEST_BROKER_BINARY=$(TEST_BINARY)
@@ -101,7 +106,7 @@ test-full: test-binary ## all Go tests, including the slow ones; some need the t
 # go build touches an output that is up to date, which would discard the cached results of the tests that run it.
 # Linking takes half the time without DWARF.
 test-binary:
-	$(GO) build -ldflags=-w -o $(TEST_BINARY).linked ./cmd/wasmill
+	$(GO) build $(FEWER_COLLECTIONS) -ldflags='-w $(TEST_LDFLAGS)' -o $(TEST_BINARY).linked ./cmd/wasmill
 	@cmp -s $(TEST_BINARY).linked $(TEST_BINARY) || { rm -f $(TEST_BINARY) && cp $(TEST_BINARY).linked $(TEST_BINARY); }
 
 librdkafka:
@@ -117,7 +122,7 @@ nexmark-tools:
 	benchmarks/nexmark/install.sh $(TOOLS)/nexmark
 
 test-race: ## test-full with the race detector; needs a C compiler
-	$(RACE_ENV) $(GO) test -vet=off -race -timeout 30m $(TESTFLAGS) $(PACKAGES)
+	$(RACE_ENV) $(GO) test $(GOTESTFLAGS) -race -timeout 30m $(TESTFLAGS) $(PACKAGES)
 
 api-check: ## compare the exported Go API with the released versions
 	$(GO) -C tests/compat/goapi test -count=1 .
@@ -125,7 +130,7 @@ api-check: ## compare the exported Go API with the released versions
 sdk-test: ## rebuild and test the guest SDKs and plugins; installs clang, Rust and Node.js
 	sdk/test-langs.sh
 	plugins/build.sh $(CURDIR)/$(BIN)/plugins
-	PLUGINS=$(CURDIR)/$(BIN)/plugins $(GO) test -count=1 ./plugins
+	PLUGINS=$(CURDIR)/$(BIN)/plugins $(GO) test $(GOTESTFLAGS) -count=1 ./plugins
 
 client-test: test-binary ## test the Python and TypeScript clients; needs Python and Node.js
 	$(WITH_BINARY) WASMILL=$(TEST_BINARY) sdk/client/python/test.sh
@@ -138,29 +143,29 @@ install-test: ## install and use the broker and the clients outside the checkout
 	tests/install/run.sh
 
 docs-test: test-binary ## run the examples of the manual and of --help; needs bash, curl, jq, kcat and openssl
-	$(WITH_BINARY) $(GO) test -count=1 ./tests/docs
+	$(WITH_BINARY) $(GO) test $(GOTESTFLAGS) -count=1 ./tests/docs
 
 interop-test: test-binary ## test with nginx and with the Java client of Apache Kafka; needs nginx, a JDK and Maven
 	$(WITH_BINARY) WASMILL_TEST_NGINX=$$(command -v nginx || echo /usr/sbin/nginx) \
-		$(GO) test -count=1 -run '^TestNginx' ./tests/e2e
+		$(GO) test $(GOTESTFLAGS) -count=1 -run '^TestNginx' ./tests/e2e
 	mvn -B -q -f core/record/testdata/java/pom.xml validate dependency:copy-dependencies -DoutputDirectory=$(TOOLS)/kafka-jars
-	WASMILL_TEST_KAFKA_JARS=$(TOOLS)/kafka-jars $(GO) test -count=1 -run '^TestJava' ./core/record
+	WASMILL_TEST_KAFKA_JARS=$(TOOLS)/kafka-jars $(GO) test $(GOTESTFLAGS) -count=1 -run '^TestJava' ./core/record
 
 kafka-test: test-binary ## test with Kafka clients and programs; needs Linux, a JDK, Maven, Python and Node.js
 	tests/kafka/install.sh $(TOOLS)/kafka-test
-	$(WITH_KAFKA) $(GO) test -count=1 -timeout 30m $(TESTFLAGS) ./tests/kafka
+	$(WITH_KAFKA) $(GO) test $(GOTESTFLAGS) -count=1 -timeout 30m $(TESTFLAGS) ./tests/kafka
 
 deploy-test: test-binary ## test docs/deploy and a rolling upgrade; needs Linux, Python, micromamba, and Prometheus or apt-get
 	tests/deploy/install.sh $(TOOLS)/deploy-test
 	tests/deploy/install-kubernetes.sh $(TOOLS)/kubernetes
 	$(WITH_BINARY) WASMILL_TEST_DEPLOY_TOOLS=$(TOOLS)/deploy-test WASMILL_TEST_KUBERNETES=$(TOOLS)/kubernetes \
-		$(GO) test -count=1 -timeout 60m ./tests/deploy $(TESTFLAGS)
+		$(GO) test $(GOTESTFLAGS) -count=1 -timeout 60m ./tests/deploy $(TESTFLAGS)
 
 memory-test: test-binary ## load every memory consumer within 512 MiB, in a cgroup if one can be created
-	$(WITH_BINARY) WASMILL_TEST_MEMORY=1 $(GO) test -vet=off -count=1 -v -run '^TestAllConsumersStayWithinTheMemoryLimit$$' ./tests/e2e
+	$(WITH_BINARY) WASMILL_TEST_MEMORY=1 $(GO) test $(GOTESTFLAGS) -count=1 -v -run '^TestAllConsumersStayWithinTheMemoryLimit$$' ./tests/e2e
 
 s3-test: test-binary seaweedfs ## test backups and tiered storage against SeaweedFS; needs micromamba
-	$(WITH_BINARY) $(SEAWEEDFS) $(GO) test -count=1 -run '^TestS3$$' $(TESTFLAGS) ./tests/backup
+	$(WITH_BINARY) $(SEAWEEDFS) $(GO) test $(GOTESTFLAGS) -count=1 -run '^TestS3$$' $(TESTFLAGS) ./tests/backup
 	$(WITH_BINARY) $(SEAWEEDFS) $(GOTEST) -count=1 -timeout 20m $(TESTFLAGS) ./tests/tiered
 
 iceberg-test: test-binary iceberg-tools ## test the Iceberg sink with PyIceberg, DuckDB and Spark; needs a JDK, Maven, Python and micromamba
@@ -182,7 +187,7 @@ tpch-test: test-binary ## compare the results of the TPC-H queries with DuckDB's
 	$(WITH_BINARY) WASMILL_TEST_TPCH_TOOLS=$(TOOLS)/tpch $(GOTEST) -count=1 -timeout 40m ./tests/tpch $(TESTFLAGS)
 
 race: ## every test under the race detector, three times over, in a random order
-	for round in 1 2 3; do $(RACE_ENV) $(GO) test -race -count=1 -shuffle=on -timeout 40m ./... || exit; done
+	for round in 1 2 3; do $(RACE_ENV) $(GO) test $(GOTESTFLAGS) -race -count=1 -shuffle=on -timeout 40m ./... || exit; done
 
 lint: $(GOLANGCI) ## golangci-lint (built once into .tools, about two minutes)
 	$(GOLANGCI) run ./...
@@ -217,29 +222,29 @@ fuzz: ## run each fuzz target of FUZZ_PACKAGES (all) on FUZZTIME (50000x) new in
 	@set -e; for package in $(FUZZ_PACKAGES); do \
 		for target in $$(git grep -h '^func Fuzz' -- $$package/*_test.go | sed 's/^func \(Fuzz[A-Za-z0-9_]*\).*/\1/'); do \
 			echo "$$package $$target"; \
-			$(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) ./$$package; \
+			$(GO) test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) ./$$package; \
 		done; \
 	done
 
-crash: ## the crash and fault tests, uncached, with ROUNDS (30) kills per loop
-	WASMILL_CRASH_ROUNDS=$(ROUNDS) $(GO) test -count=1 -timeout 30m -run '$(CRASH)' $(CRASH_PACKAGES)
+crash: test-binary ## the crash and fault tests, uncached, with ROUNDS (30) kills per loop
+	$(WITH_BINARY) WASMILL_CRASH_ROUNDS=$(ROUNDS) $(GO) test $(GOTESTFLAGS) -count=1 -timeout 30m -run '$(CRASH)' $(CRASH_PACKAGES)
 
 kill: ## the kill loops only: ROUNDS kills under load per loop, with statistics
-	WASMILL_CRASH_ROUNDS=$(ROUNDS) $(GO) test -count=1 -timeout 4h -v -run 'Kill' ./tests/crash
+	WASMILL_CRASH_ROUNDS=$(ROUNDS) $(GO) test $(GOTESTFLAGS) -count=1 -timeout 4h -v -run 'Kill' ./tests/crash
 
 faults: setups kafka-faults upgrades seaweedfs ## setups, kafka-faults and upgrades, then copies and broker, network, clock, disk and tier store faults for SECONDS (60) in each of ROUNDS (30) clusters
 	$(SEAWEEDFS) WASMILL_CLUSTER_MACHINES=1 WASMILL_CLUSTER_ROUNDS=$(ROUNDS) WASMILL_CLUSTER_SECONDS=$(SECONDS) \
-		$(GO) test -count=1 -timeout 4h -v -run ClusterFaults ./tests/crash
+		$(GO) test $(GOTESTFLAGS) -count=1 -timeout 4h -v -run ClusterFaults ./tests/crash
 
 kafka-faults: test-binary librdkafka seaweedfs ## Kafka clients under faults for SECONDS (60) in each of ROUNDS (30) clusters; needs Python and micromamba
 	$(WITH_KAFKA) $(SEAWEEDFS) WASMILL_CLUSTER_ROUNDS=$(ROUNDS) WASMILL_CLUSTER_SECONDS=$(SECONDS) \
-		$(GO) test -count=1 -timeout 4h -v -run '^TestKafkaTransactionFaults$$' ./tests/crash
+		$(GO) test $(GOTESTFLAGS) -count=1 -timeout 4h -v -run '^TestKafkaTransactionFaults$$' ./tests/crash
 
 upgrades: test-binary ## mixed clusters, rolling upgrades and a rollback, with the previous release; needs the Git history
-	$(WITH_BINARY) $(GO) test -count=1 -timeout 30m -run '^Test(MixedVersions|Rollback|RollingUpgrade|UpgradeFromBelowTheFloor)$$' $(TESTFLAGS) ./tests/deploy
+	$(WITH_BINARY) $(GO) test $(GOTESTFLAGS) -count=1 -timeout 30m -run '^Test(MixedVersions|Rollback|RollingUpgrade|UpgradeFromBelowTheFloor)$$' $(TESTFLAGS) ./tests/deploy
 
 setups: ## compare random transform set-ups with a model, for ROUNDS (30) times SECONDS (60)
-	WASMILL_SETUPS_SECONDS=$$(($(ROUNDS) * $(SECONDS))) $(GO) test -count=1 -timeout 4h -v -run '^TestRandomSetups$$' ./tests/setups
+	WASMILL_SETUPS_SECONDS=$$(($(ROUNDS) * $(SECONDS))) $(GO) test $(GOTESTFLAGS) -count=1 -timeout 4h -v -run '^TestRandomSetups$$' ./tests/setups
 
 mutate: $(MUTATE:%=.mutate/%.json) ## mutation testing of the packages in MUTATE
 
@@ -254,7 +259,7 @@ mutate: $(MUTATE:%=.mutate/%.json) ## mutation testing of the packages in MUTATE
 cross: ## build everything for each of PLATFORMS, unoptimised for speed
 	@set -e; for platform in $(PLATFORMS); do \
 		echo "build for $$platform"; \
-		GOOS=$${platform%/*} GOARCH=$${platform#*/} $(GO) build -gcflags='all=-N -l' ./...; \
+		GOOS=$${platform%/*} GOARCH=$${platform#*/} $(GO) build $(FEWER_COLLECTIONS) -gcflags='all=-N -l' -ldflags='-s -w' ./...; \
 	done
 
 vuln: $(VULN) ## check dependencies against Go's vulnerability database
@@ -297,7 +302,7 @@ ci-full: ## the merge check, then race tests, outside toolchains and programs, k
 # The merge check skips these tests. ci-crash runs the kill loops, ci-slow the tests that build further brokers
 # (broken variants and release archives) or process much data, and interop-test the tests with nginx.
 CI_LOOPS  := ^Test(Kill|Pause)Loop
-CI_BUILDS := ^Test(AcknowledgementBeforeQuorum|Archive|BackupWithoutHoldIsTorn|EarlySinkPositionIsCaught|HalfCommitIsCaught|Image|JoinWithoutAlignmentIsCaught|LateMarkerIsCaught|LinkWithoutExpectedOffsetIsCaught|LostStateIsFound|RecoverySafetyChecks|SetupsFindRevertedFixes)$$
+CI_BUILDS := ^Test(AcknowledgementBeforeQuorum|Archive|BackupWithoutHoldIsTorn|EarlySinkPositionIsCaught|HalfCommitIsCaught|Image|JoinWithoutAlignmentIsCaught|LateMarkerIsCaught|LinkWithoutExpectedOffsetIsCaught|LostStateIsFound|RecoverySafetyChecks|SetupsFindRevertedFixes|StateOnABacklogIsBoundedAtAnySpeed)$$
 CI_LARGE  := ^Test(JoinStateIsBoundedOnABacklog|RandomChangesInACluster|RebuildContinuesAtAnotherBroker|RebuildSurvivesAKillInEachPhase|RowDoesNotLoadALargeTable|SchemaWorkStaysWithinTheMemoryLimit|SplitGetsAllResultsOfManyWindows)$$
 
 # The race detector slows tests about fourfold, so CI uses it only for the short tests of CI_RACED and for whole
@@ -306,11 +311,13 @@ CI_RACED := ./raftstore/group ./raftstore/peer ./raftstore/transport ./core/stor
 	./core/broker/internal/produce ./core/broker/internal/fetch ./core/broker/internal/coordination ./core/server/kafkaapi \
 	./core/server/kafkaapi/internal/share ./core/consume/queues ./sdk/client/go
 
-# The longest packages are named first, so that they start first. deploy-test runs tests/deploy.
+# The longest packages are named first, so that they start first. deploy-test runs tests/deploy, and lint the
+# analyzers of vet.
 ci-test: PACKAGES = ./tests/e2e ./tests/crash ./tests/rows $(filter-out %/tests/deploy,$(shell $(GO) list ./...))
-ci-test: TESTFLAGS = -short=false -count=1 -skip '$(CI_LOOPS)|$(CI_BUILDS)|$(CI_LARGE)|^TestNginx'
+ci-test: TESTFLAGS = -count=1 -skip '$(CI_LOOPS)|$(CI_BUILDS)|$(CI_LARGE)|^TestNginx'
 ci-test: RUNTESTS = $(GOTESTSUM) --format standard-quiet --hide-summary skipped --jsonfile $(BIN)/test/events.json --
-ci-test: $(GOTESTSUM) test
+ci-test: $(GOTESTSUM) fmt-check api-check test-binary
+	$(WITH_BINARY) $(GOTEST) -timeout 50m $(TESTFLAGS) $(PACKAGES)
 	@$(GOTESTSUM) tool slowest --num 20 --jsonfile $(BIN)/test/events.json | sed 's/^/slow /'
 
 ci-race:
@@ -327,7 +334,7 @@ ci-kafka-faults: test-binary librdkafka
 	$(WITH_KAFKA) $(GOTEST) -count=1 -timeout 30m -run '^Test(KafkaTransactionFaults|LateEndIsCaught)$$' ./tests/crash
 
 ci-slow: test-binary
-	$(WITH_BINARY) $(GO) test -vet=off -count=1 -timeout 30m -run '$(CI_BUILDS)|$(CI_LARGE)' ./cmd/internal/dist ./tests/...
+	$(WITH_BINARY) $(GO) test $(GOTESTFLAGS) -count=1 -timeout 30m -run '$(CI_BUILDS)|$(CI_LARGE)' ./cmd/internal/dist ./tests/...
 
 ci-crash:
 	$(MAKE) crash CRASH='$(CI_LOOPS)' CRASH_PACKAGES=./tests/crash ROUNDS=10

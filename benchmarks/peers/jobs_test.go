@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"encoding/xml"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -102,9 +103,12 @@ func TestJobsOnWasmill(t *testing.T) {
 		t.Skip("builds and starts a broker")
 	}
 	ctx, dir, e := t.Context(), t.TempDir(), newEvents()
-	binary, err := launch.Build(ctx, dir)
-	if err != nil {
-		t.Fatal(err)
+	binary := os.Getenv("TEST_BROKER_BINARY")
+	if binary == "" {
+		var err error
+		if binary, err = launch.Build(ctx, dir); err != nil {
+			t.Fatal(err)
+		}
 	}
 	p, err := startListener(ctx, dir, binary, 1)
 	if err != nil {

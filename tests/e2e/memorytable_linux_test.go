@@ -26,11 +26,12 @@ func startWithin(t *testing.T, limit int64) *harness.Broker {
 	g, err := newCgroup(t, limit)
 	if err != nil {
 		t.Logf("measuring only the RSS, because there is no cgroup: %v", err)
-		return harness.Start(t, harness.Options{Args: append([]string{"--memory-limit", fmt.Sprint(limit)}, allowLoopback...)})
+		args := append([]string{"--memory-limit", fmt.Sprint(limit)}, allowLoopback...)
+		return harness.Start(t, harness.Options{Args: args, Env: compileAlways})
 	}
 	t.Logf("the broker runs in the cgroup %s", g.dir)
 	t.Cleanup(func() { g.wantNoKills(t) })
-	return harness.Start(t, harness.Options{Binary: g.binary(t), Args: allowLoopback})
+	return harness.Start(t, harness.Options{Binary: g.binary(t), Args: allowLoopback, Env: compileAlways})
 }
 
 func batchRequest(name string, body []byte) heavyRequest {

@@ -20,7 +20,7 @@ func runCLI(t *testing.T, b *harness.Broker, args ...string) {
 // maskedTopic returns a stopped broker whose topic "t" masks addresses, and skips the stage if the module fails.
 func maskedTopic(t *testing.T) *harness.Broker {
 	t.Helper()
-	b := harness.Start(t, harness.Options{})
+	b := harness.Start(t, harness.Options{Env: compileAlways})
 	topic(t, b.Client(t), "t", 1)
 	runCLI(t, b, "module", "push", "--builtin", "pii")
 	stages := []byte(`{"stages":[{"module":"pii","on_error":"skip"}]}`)

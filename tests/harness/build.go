@@ -47,12 +47,13 @@ func compile(root, bin string, flags ...string) error {
 	if err := readSources(root); err != nil {
 		return fmt.Errorf("build wasmill: %w", err)
 	}
-	args := append([]string{"build", "-ldflags=-w", "-o", bin}, flags...) // without DWARF, linking takes half the time
+	// Without DWARF, linking takes half the time. The Makefile's flags let the broker share machine code with other tests.
+	args := append([]string{"build", "-ldflags=-w " + os.Getenv("TEST_LDFLAGS"), "-o", bin}, flags...)
 	if Raced {
 		args = append(args, "-race")
 	}
 	cmd := exec.Command("go", append(args, "./cmd/wasmill")...)
-	cmd.Dir = root
+	cmd.Dir, cmd.Env = root, append(os.Environ(), "GOGC=400") // the compiler needs a seventh less time
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("build wasmill: %w\n%s", err, out)
 	}

@@ -59,7 +59,7 @@ func (l Limits) withDefaults() Limits {
 // Config is how modules are compiled, here and in the child. It does not limit memory: the engine's allocator does, and
 // can then report that a module has reached the limit.
 func Config() wazero.RuntimeConfig {
-	return wazero.NewRuntimeConfigCompiler().WithDebugInfoEnabled(false)
+	return withSharedCache(wazero.NewRuntimeConfigCompiler().WithDebugInfoEnabled(false))
 }
 
 // Key names the machine code of a module: another compiler, or another kind of processor, has another key.

@@ -23,6 +23,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == Command {
 		os.Exit(Child(os.Args[2:]))
 	}
+	os.Setenv(Always, "1")
 	goleak.VerifyTestMain(m)
 }
 

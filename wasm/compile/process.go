@@ -47,6 +47,10 @@ type Process struct {
 // Errors wrap ErrRefused or ErrLimit when they are the module's fault.
 func (p Process) Fill(ctx context.Context, job Job) error {
 	limits := p.Limits.withDefaults()
+	return fillOnce(ctx, job, fmt.Sprint(limits), func() error { return p.run(ctx, job, limits) })
+}
+
+func (p Process) run(ctx context.Context, job Job, limits Limits) error {
 	argument, err := json.Marshal(task{job, limits})
 	if err != nil {
 		return fmt.Errorf("compile: %w", err)

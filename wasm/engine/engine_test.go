@@ -22,6 +22,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == compile.Command {
 		os.Exit(compile.Child(os.Args[2:]))
 	}
+	os.Setenv(compile.Always, "1")
 	goleak.VerifyTestMain(m)
 }
 

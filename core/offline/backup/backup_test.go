@@ -24,6 +24,7 @@ import (
 	"github.com/wasmill/wasmill/core/storage/objectstore"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/wasm/compile"
 )
 
 func must[T any](v T, err error) func(*testing.T) T {
@@ -49,6 +50,9 @@ func serve(t *testing.T, dir string, changes ...func(*broker.Options)) served {
 	options := broker.Options{DataDir: dir, Logger: slog.New(slog.DiscardHandler)}
 	for _, change := range changes {
 		change(&options)
+	}
+	if options.FS == nil { // a simulated file system has no compiled code
+		options.Engine.Compile = compile.InProcess
 	}
 	b := must(broker.Open(t.Context(), options))(t)
 	server, ln := must(httpapi.New(httpapi.Options{}, b))(t), must(net.Listen("tcp", "127.0.0.1:0"))(t)

@@ -16,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/core/server/httpapi/internal/admin"
 	"github.com/wasmill/wasmill/core/server/httpapi/internal/records"
 	"github.com/wasmill/wasmill/core/server/httpapi/internal/wire"
+	"github.com/wasmill/wasmill/wasm/compile"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
@@ -27,6 +28,9 @@ func openBroker(t testing.TB, o broker.Options) *broker.Broker {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Admission != nil {
 		expectMemoryBack(t, o.Admission) // after the broker's end: its derivations write until then
+	}
+	if o.FS == nil { // a simulated file system has no compiled code
+		o.Engine.Compile = compile.InProcess
 	}
 	b, err := broker.Open(t.Context(), o)
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/server/httpapi"
 	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/wasm/compile"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")
@@ -52,7 +53,9 @@ func withBroker(f func() int) (code int, err error) {
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	logger := slog.New(slog.DiscardHandler)
 	ctx := context.Background()
-	b, err := broker.Open(ctx, broker.Options{DataDir: filepath.ToSlash(dir), Logger: logger, Version: "test"})
+	o := broker.Options{DataDir: filepath.ToSlash(dir), Logger: logger, Version: "test"}
+	o.Engine.Compile = compile.InProcess
+	b, err := broker.Open(ctx, o)
 	if err != nil {
 		return 1, err
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/wasmill/wasmill/core/cluster/controller"
 	"github.com/wasmill/wasmill/core/stream/derive"
 	"github.com/wasmill/wasmill/raftstore/stable"
+	"github.com/wasmill/wasmill/wasm/compile"
 )
 
 // Broker is a real broker whose parts a test can inspect and alter.
@@ -58,6 +59,9 @@ type Parts struct {
 
 // Open is broker.Open. It reads the parts by reflection, so that the facade needs no accessor that bypasses it.
 func Open(ctx context.Context, o broker.Options) (*Broker, error) {
+	if o.FS == nil { // a simulated file system has no compiled code
+		o.Engine.Compile = compile.InProcess
+	}
 	facade, err := broker.Open(ctx, o)
 	if err != nil {
 		return nil, err

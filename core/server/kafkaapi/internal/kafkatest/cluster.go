@@ -24,6 +24,7 @@ import (
 	"github.com/wasmill/wasmill/core/storage/replica/replicatest"
 	"github.com/wasmill/wasmill/raftstore/peer/peertest"
 	"github.com/wasmill/wasmill/raftstore/vfs"
+	"github.com/wasmill/wasmill/wasm/compile"
 )
 
 // Options describe a cluster. The zero value is one broker without authentication.
@@ -117,6 +118,9 @@ func (c *Cluster) add(o Options) {
 
 // open serves the default listener on the first port, and the named listeners on the others.
 func (n *Node) open(ports []net.Listener) {
+	if n.Options.FS == nil { // a simulated file system has no compiled code
+		n.Options.Engine.Compile = compile.InProcess
+	}
 	b, err := broker.Open(n.t.Context(), n.Options)
 	Must(n.t, err)
 	n.kafka.Logger, n.kafka.Admission = n.Options.Logger, n.Options.Admission
