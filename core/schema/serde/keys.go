@@ -50,7 +50,7 @@ func (c *Cache) KeyDecoder(subject func(topic string) string) func(context.Conte
 	// The JSON of a key can be far longer than its encoding, and one call of a module has thousands of keys.
 	const maxGrowth, maxAddedBytes = 8, 4 << 10
 	return func(ctx context.Context, topic string, records []record.Record) ([]record.Record, error) {
-		if !slices.ContainsFunc(records, func(r record.Record) bool { return MayHaveSchema(r.Key) }) {
+		if !anyKeyMayHaveSchema(records) {
 			return nil, nil
 		}
 		s, decoded := c.Begin(ctx), slices.Clone(records)
@@ -69,4 +69,14 @@ func (c *Cache) KeyDecoder(subject func(topic string) string) func(context.Conte
 		}
 		return decoded, nil
 	}
+}
+
+// anyKeyMayHaveSchema is on the path of every record, so it neither copies a record nor makes a call for an ordinary key.
+func anyKeyMayHaveSchema(records []record.Record) bool {
+	for i := range records {
+		if key := records[i].Key; isFramed(key) && MayHaveSchema(key) {
+			return true
+		}
+	}
+	return false
 }
