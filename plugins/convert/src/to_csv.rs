@@ -78,10 +78,9 @@ impl ToCsv {
         }
         for column in 0..self.columns.len() {
             match found.iter().find(|f| f.path == column).map(|f| &object[f.start..f.end]) {
+                Some([b'"', cell @ .., b'"']) if is_plain(cell, self.separator) => json::append(cell, to),
                 Some(value) if kind(value) != Kind::Null => {
-                    let cell = text(value);
-                    let escape = is_formula(&cell) && self.escape_formulas.unwrap_or_else(|| computes(&cell));
-                    write_cell(&cell, escape, self.separator, to);
+                    write_value(value, self.escape_formulas, self.separator, to)
                 }
                 _ => (),
             }
@@ -89,6 +88,19 @@ impl ToCsv {
         }
         Ok(())
     }
+}
+
+/// Whether the content of a JSON string is a cell as it stands. A quote or a line break in it has a backslash.
+#[inline(always)]
+fn is_plain(content: &[u8], separator: u8) -> bool {
+    find(content, 0, [only(separator), only(b'\\')]) == content.len() && !is_formula(content)
+}
+
+#[inline(never)]
+fn write_value(value: &[u8], escape_formulas: Option<bool>, separator: u8, to: &mut Vec<u8>) {
+    let cell = text(value);
+    let escape = is_formula(&cell) && escape_formulas.unwrap_or_else(|| computes(&cell));
+    write_cell(&cell, escape, separator, to);
 }
 
 /// Whether a spreadsheet might evaluate the cell.
@@ -115,7 +127,7 @@ fn write_cell(cell: &[u8], as_text: bool, separator: u8, to: &mut Vec<u8>) {
     if quoted || as_text {
         write_escaped(cell, quoted, as_text, to);
     } else {
-        to.extend_from_slice(cell);
+        json::append(cell, to);
     }
 }
 

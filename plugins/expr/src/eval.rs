@@ -5,7 +5,7 @@ use crate::scope::Facts;
 use crate::short::Short;
 use crate::term::{Case, Term};
 use crate::{Expr, Literal, Subject, Test, Truth};
-use json::{Kind, compare_numbers, digits, elements, kind, plain_text, text};
+use json::{Kind, compare_numbers, digits, elements, is_plain_key, key_value, kind, plain_text, text};
 use std::borrow::Cow;
 use std::cmp::Ordering;
 use wasmill::bytes;
@@ -24,7 +24,7 @@ impl<'a> Facts<'a> {
         let (e, negated) = if let Expr::Not(inner) = e { (&**inner, true) } else { (e, false) };
         let holds = match e {
             Expr::Test(Subject::Field(path), test) => self.field_passes(*path, test),
-            Expr::Test(Subject::Key, test) => self.test_key(|key| self.part_passes(key, test)),
+            Expr::Test(Subject::Key, test) => self.key_passes(test),
             Expr::Computed(comparison) => self.relates(comparison),
             _ => self.evaluate(e),
         };
@@ -93,7 +93,7 @@ impl<'a> Facts<'a> {
         match subject {
             Subject::Field(path) => self.field_passes(*path, test),
             Subject::Value => part(self.record.value()),
-            Subject::Key => self.test_key(part),
+            Subject::Key => self.key_passes(test),
             Subject::Header(name) => part(self.record.header(name).flatten()),
             Subject::Topic => part(Some(self.record.batch.topic())),
             Subject::Partition => part(Some(self.record.batch.partition().to_string().as_bytes())),
@@ -114,6 +114,15 @@ impl<'a> Facts<'a> {
             }
         }
         self.decide(result)
+    }
+
+    /// Tests the operand `key`. It must not use the scratch memory, which plain tests do not reset.
+    #[inline(always)]
+    fn key_passes(&self, test: &Test) -> bool {
+        match self.record.key() {
+            Some(key) if !is_plain_key(key) => self.decide(key_value_passes(key, test)),
+            plain => self.part_passes(plain, test),
+        }
     }
 
     #[inline(always)]
@@ -149,6 +158,11 @@ fn passes(seen: Seen, test: &Test) -> Truth {
 #[inline(never)]
 fn json_passes(json: &[u8], test: &Test) -> Truth {
     passes_any_test(Seen::Json(json), test)
+}
+
+#[inline(never)]
+fn key_value_passes(key: &[u8], test: &Test) -> Truth {
+    passes_any_test(Seen::Text(&key_value(key.into())), test)
 }
 
 #[inline(never)]

@@ -2,7 +2,7 @@
 
 use crate::scope::{Expression, Facts, MAX_BYTES, TOO_LARGE};
 use crate::{Literal, Test};
-use json::{append_key_part, is_plain_key, key_value};
+use json::{append_key_part, key_value};
 use std::borrow::Cow;
 
 const SEPARATOR: u8 = b':';
@@ -16,15 +16,6 @@ impl<'a> Facts<'a> {
         match key_value(self.record.key()?.into()) {
             Cow::Borrowed(plain) => Some(plain),
             Cow::Owned(value) => self.scratch.copy(&value),
-        }
-    }
-
-    /// Applies a plain test to the operand `key`. It must not use the scratch memory, which plain tests do not reset.
-    #[inline(always)]
-    pub(crate) fn test_key(&self, passes: impl Fn(Option<&[u8]>) -> bool) -> bool {
-        match self.record.key() {
-            Some(key) if !is_plain_key(key) => test_value(key, &passes),
-            plain => passes(plain),
         }
     }
 
@@ -49,11 +40,6 @@ impl<'a> Facts<'a> {
         }
         Ok(&joined[..joined.len() - 1])
     }
-}
-
-#[inline(never)]
-fn test_value(key: &[u8], passes: &dyn Fn(Option<&[u8]>) -> bool) -> bool {
-    passes(Some(&key_value(key.into())))
 }
 
 /// Makes a test for equality with the key accept any spelling of a key as its literal.

@@ -1,10 +1,12 @@
 //! Replaces the toolchain's `memcmp`, which compares slices one byte at a time, with a bounds check and a charge of fuel for each.
 
+use std::ffi::c_void;
+
 /// # Safety
 /// Both pointers must be valid for reads of `length` bytes.
 #[unsafe(no_mangle)]
-unsafe extern "C" fn memcmp(a: *const u8, b: *const u8, length: usize) -> i32 {
-    let mut at = 0;
+unsafe extern "C" fn memcmp(a: *const c_void, b: *const c_void, length: usize) -> i32 {
+    let (a, b, mut at) = (a.cast::<u8>(), b.cast::<u8>(), 0);
     while at < length {
         let (x, y) = if length >= 8 {
             let from = at.min(length - 8); // the last word overlaps bytes that are equal

@@ -13,20 +13,10 @@ mod imp {
     #[derive(Clone, Copy)]
     pub struct Block(v128);
 
-    #[repr(C, packed)]
-    struct Unaligned(v128);
-
     impl Block {
         #[inline(always)]
         pub fn load(bytes: &[u8; 16]) -> Self {
             Block(unsafe { v128_load(bytes.as_ptr().cast()) }) // sixteen bytes are there
-        }
-
-        /// Loads the block with an index. Volatile loads keep their order, so if the highest address is loaded first,
-        /// its bounds check in the broker covers the other blocks.
-        #[inline(always)]
-        pub(super) fn load_in_order(bytes: &[u8], index: usize) -> Self {
-            Block(unsafe { bytes[16 * index..][..16].as_ptr().cast::<Unaligned>().read_volatile() }.0)
         }
 
         #[inline(always)]
@@ -49,14 +39,16 @@ mod imp {
         #[inline(always)]
         pub fn has_four(bytes: &[u8; 35], part: [u8; 4]) -> bool {
             let wanted = u32x4_splat(u32::from_le_bytes(part));
-            let at = |start: usize| u32x4_eq(Self::load_in_order(&bytes[start..], 0).0, wanted);
+            let block = Self::loader(bytes);
+            let at = |start: usize| u32x4_eq(block(start).0, wanted);
             let from = |start: usize| v128_or(v128_or(at(start + 3), at(start + 2)), v128_or(at(start + 1), at(start)));
             u8x16_bitmask(v128_or(from(16), from(0))) != 0
         }
 
         #[inline(always)]
         pub fn matches_four<const N: usize>(bytes: &[u8; 64], class: Class<N>) -> u64 {
-            let quarter = |index| Self::load_in_order(bytes, index).lanes(class);
+            let block = Self::loader(bytes);
+            let quarter = |index: usize| block(16 * index).lanes(class);
             let (d, c, b, a) = (quarter(3), quarter(2), quarter(1), quarter(0));
             if u8x16_bitmask(v128_or(v128_or(d, c), v128_or(b, a))) == 0 {
                 return 0;
@@ -84,10 +76,6 @@ mod imp {
             Block(*bytes)
         }
 
-        pub(super) fn load_in_order(bytes: &[u8], index: usize) -> Self {
-            Block(core::array::from_fn(|i| bytes[16 * index + i]))
-        }
-
         pub fn matches<const N: usize>(self, class: Class<N>) -> u32 {
             matches(&self.0, &class) as u32
         }
@@ -110,8 +98,16 @@ impl Block {
     /// Loads the first 48 bytes.
     #[inline(always)]
     pub fn load_three(bytes: &[u8]) -> [Self; 3] {
-        let block = |index| Self::load_in_order(bytes, index);
-        let (c, b, a) = (block(2), block(1), block(0));
-        [a, b, c]
+        let block = Self::loader(&bytes[..48]);
+        [block(0), block(16), block(32)]
+    }
+
+    /// Returns a function that loads the block at an offset. The last byte is read first, so that its bounds check in the
+    /// broker covers all blocks. The blocks' own loads must not be volatile, because LLVM splits those if they are unaligned.
+    #[inline(always)]
+    fn loader(bytes: &[u8]) -> impl Fn(usize) -> Self {
+        unsafe { (&raw const bytes[bytes.len() - 1]).read_volatile() }; // the index has been checked
+        #[inline(always)]
+        |offset| Self::load(bytes[offset..].first_chunk().expect("the block lies within the bytes"))
     }
 }
