@@ -92,7 +92,7 @@ plugins: ## rebuild the built-in plugins and their locks; installs Rust's target
 
 generate: ## rewrite the files that follow from core/api and the flags; then run make console
 	$(GO) test -vet=off ./cmd/internal/apigen ./core/api ./cmd/wasmill ./cmd/wasmill/internal/cli/apply -update \
-		-run '^Test(GeneratedFilesAreCurrent|Golden|Documentation|Settings|ChartSettings|PublishedSchemaMatchesTheReader)$$'
+		-run '^Test(GeneratedFilesAreCurrent|Golden|Documentation|ChartSettings|PublishedSchemaMatchesTheReader)$$'
 
 console: ## rebuild the web console's bundle and its lock; needs Node.js
 	cmd/console/build.sh

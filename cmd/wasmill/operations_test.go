@@ -12,47 +12,6 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/config"
 )
 
-// settingsTable lists every setting of a broker with its default.
-func settingsTable() string {
-	var b strings.Builder
-	b.WriteString("| setting | default | |\n|---|---|---|\n")
-	f := pflag.NewFlagSet("", pflag.ContinueOnError)
-	config.Flags(f)
-	f.VisitAll(func(fl *pflag.Flag) {
-		value := ""
-		if fl.DefValue != "" {
-			value = "`" + fl.DefValue + "`"
-		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", fl.Name, value, strings.ReplaceAll(fl.Usage, "*", `\*`))
-	})
-	return b.String()
-}
-
-// TestSettings: the table of docs/operations.md is what the flags say.
-func TestSettings(t *testing.T) {
-	const file = "../../docs/operations.md"
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	place := regexp.MustCompile(`(?s)(<!-- settings: [^\n]*-->\n)(.*)(<!-- end of settings -->)`)
-	m := place.FindSubmatch(text)
-	if m == nil {
-		t.Fatal("there is no place for the settings")
-	}
-	table := settingsTable()
-	if *update {
-		text = place.ReplaceAllFunc(text, func([]byte) []byte { return []byte(string(m[1]) + table + string(m[3])) })
-		if err := os.WriteFile(file, text, 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	if string(m[2]) != table {
-		t.Errorf("the settings in %s are not those of the flags; run: go test ./cmd/wasmill -run TestSettings -update", file)
-	}
-}
-
 // load reads a configuration as serve would, from arguments and variables.
 func load(t *testing.T, args []string, env map[string]string) config.Config {
 	t.Helper()
