@@ -76,23 +76,25 @@ func filteredTopic(ctx context.Context, p *process) error {
 	return p.transformed(ctx, contestTopic, filterModule, filterConfig, contestPartitions)
 }
 
-// filledTopic makes a topic of 64 MiB and a view of it.
+// filledTopic makes a topic of 64 MiB and a view of it. Both brokers must get the same bytes, because the size decides how
+// many fetches the view's cache serves.
 func filledTopic(ctx context.Context, p *process) error {
 	if err := p.topic(ctx, contestTopic, contestPartitions, "relaxed"); err != nil {
 		return err
 	}
-	o := p.workload(load.Options{Connections: 4, Partitions: contestPartitions, BatchBytes: batchBytes, Value: logLine}, 100*time.Millisecond)
-	for written := int64(0); written < 64<<20; {
-		res, err := load.Produce(ctx, o)
-		if err != nil {
+	batch, _, err := p.workload(load.Options{BatchBytes: batchBytes, Value: logLine}, 0).Batch(rand.New(rand.NewPCG(0, 1)))
+	if err != nil {
+		return err
+	}
+	for i := range (64 << 20) / len(batch) {
+		if _, err := p.Client.ProduceBatches(ctx, contestTopic, int32(i%contestPartitions), batch); err != nil {
 			return err
 		}
-		written += res.Bytes
 	}
 	if err := p.pushFilter(ctx); err != nil {
 		return err
 	}
-	_, err := p.Client.PutView(ctx, "seen", contestTopic, []client.Stage{{Module: "filter", Config: []byte(filterConfig)}})
+	_, err = p.Client.PutView(ctx, "seen", contestTopic, []client.Stage{{Module: "filter", Config: []byte(filterConfig)}})
 	return err
 }
 
