@@ -3,7 +3,6 @@ package builtin
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/wasmill/wasmill/core/schema"
 )
@@ -86,8 +85,8 @@ func operandsOf(setting any) (c Copy) {
 		for _, t := range tokens(expression) {
 			if !isValueOperand(t) {
 				c.FromOutside = c.FromOutside || isOutside(t)
-			} else if path, err := schema.ParsePath(t); isWholeValue(t) || err != nil || path.OnlyLiteral != nil || strings.Contains(t, `\`) {
-				c.From = append(c.From, nil) // expressions have other escapes
+			} else if path, err := schema.ParsePath(t); isWholeValue(t) || err != nil || path.OnlyLiteral != nil {
+				c.From = append(c.From, nil)
 			} else {
 				c.From = append(c.From, path.Readings[len(path.Readings)-1])
 			}

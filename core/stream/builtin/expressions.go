@@ -6,7 +6,7 @@ import (
 )
 
 // A token of compute, filter or route is a string, a number, a name with its members, or another character. This must agree
-// with plugins/expr/src/lexer.rs, where a dash belongs to a word unless it comes first.
+// with plugins/expr/src/lexer.rs, where a dash belongs to a word unless it comes first; see TestBrokerAndPluginAgreeOnOperands.
 const (
 	stringLiteral = `'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"`
 
@@ -23,13 +23,16 @@ var (
 	stringOrSpaces = regexp.MustCompile(`(?s)` + stringLiteral + `|[\s\v\pZ\x{85}]+`)
 )
 
-// tokens splits an expression. Paths lose their white space.
+// pathEscapes turns a string of an expression into one of a path, where every backslash is an escape.
+var pathEscapes = strings.NewReplacer(`\\`, `\\`, `\'`, `\'`, `\"`, `\"`, `\`, `\\`)
+
+// tokens splits an expression. Paths lose their white space, and get the escapes of schema.ParsePath.
 func tokens(expression string) []string {
 	all := token.FindAllString(expression, -1)
 	for i, t := range all {
 		all[i] = stringOrSpaces.ReplaceAllStringFunc(t, func(part string) string {
 			if isString(part) {
-				return part
+				return pathEscapes.Replace(part)
 			}
 			return ""
 		})
