@@ -344,8 +344,9 @@ ci-fuzz:
 	$(MAKE) fuzz FUZZTIME=3000x FUZZ_PACKAGES='core/record raftstore/log'
 
 # The plugins are tested as committed; their lock ties them to their sources.
-ci-sdk:
+ci-sdk: test-binary
 	sdk/test-langs.sh
+	$(WITH_BINARY) WASMILL_TEST_GUESTS=1 $(GOTEST) -count=1 -run '^TestJobsOnWasmill$$' ./benchmarks/peers
 
 # These two cover every operating system and architecture.
 ci-cross:

@@ -15,18 +15,22 @@ import (
 	"github.com/wasmill/wasmill/benchmarks/internal/thirdparty"
 )
 
-// The Kafka clients that the Python and TypeScript clients are measured against. crc32c is kafka-python's optional
-// checksum extension.
+// The Kafka clients that the Python and TypeScript clients are measured against, besides confluent-kafka. crc32c is
+// kafka-python's optional checksum extension.
 const (
 	kafkaPythonVersion = "3.0.13"
 	crc32cVersion      = "2.9.post0"
 	kafkaJSVersion     = "2.2.4"
 )
 
-// languages install both clients of a language and return the command of its driver. Paths are relative to the root
-// of the repository.
-var languages = map[string]func(ctx context.Context, tools string) (*exec.Cmd, error){
-	"python": pythonDriver, "typescript": nodeDriver,
+// driverInstaller installs both clients of a language and returns the command of its driver. Paths are relative to the
+// root of the repository.
+type driverInstaller func(ctx context.Context, tools string) (*exec.Cmd, error)
+
+var languages = map[string]driverInstaller{
+	"python":       pythonDriver("confluent-kafka", "confluent-kafka=="+confluentKafkaVersion),
+	"kafka-python": pythonDriver("kafka-python", "kafka-python=="+kafkaPythonVersion, "crc32c=="+crc32cVersion),
+	"typescript":   nodeDriver,
 }
 
 // hostPython returns the command of the project's version of Python.
@@ -35,19 +39,22 @@ func hostPython() (string, error) {
 	return "python" + strings.TrimSpace(string(version)), err
 }
 
-func pythonDriver(ctx context.Context, tools string) (*exec.Cmd, error) {
-	venv := filepath.Join(tools, "peers-python")
-	python := filepath.Join(venv, "bin", "python")
-	host, err := hostPython()
-	if err != nil {
-		return nil, err
+// pythonDriver takes the name of a Kafka client in driver.py, and its packages.
+func pythonDriver(peer string, packages ...string) driverInstaller {
+	return func(ctx context.Context, tools string) (*exec.Cmd, error) {
+		venv := filepath.Join(tools, "peers-python")
+		python := filepath.Join(venv, "bin", "python")
+		host, err := hostPython()
+		if err != nil {
+			return nil, err
+		}
+		if err := thirdparty.Run(exec.CommandContext(ctx, host, "-m", "venv", "--clear", venv)); err != nil {
+			return nil, err
+		}
+		install := append([]string{"-m", "pip", "install", "--editable", "sdk/client/python"}, packages...)
+		return exec.CommandContext(ctx, python, "benchmarks/peers/clients/driver.py", peer),
+			thirdparty.Run(exec.CommandContext(ctx, python, install...))
 	}
-	if err := thirdparty.Run(exec.CommandContext(ctx, host, "-m", "venv", "--clear", venv)); err != nil {
-		return nil, err
-	}
-	return exec.CommandContext(ctx, python, "benchmarks/peers/clients/driver.py"),
-		thirdparty.Run(exec.CommandContext(ctx, python, "-m", "pip", "install", "--editable", "sdk/client/python",
-			"kafka-python=="+kafkaPythonVersion, "crc32c=="+crc32cVersion))
 }
 
 func nodeDriver(ctx context.Context, tools string) (*exec.Cmd, error) {
@@ -73,7 +80,7 @@ func planClients(s settings) (func(context.Context, *contest) error, error) {
 	chosen := strings.Split(s.clients, ",")
 	for _, language := range chosen {
 		if languages[language] == nil {
-			return nil, fmt.Errorf("invalid -clients %q; use python, typescript or both", s.clients)
+			return nil, fmt.Errorf("invalid -clients %q; use python, kafka-python, typescript or several", s.clients)
 		}
 	}
 	rows, err := selected(cmp.Or(s.only, "client-100b-1,client-1k-1,consume-*"))
@@ -86,8 +93,8 @@ func planClients(s settings) (func(context.Context, *contest) error, error) {
 		}
 	}
 	return func(ctx context.Context, c *contest) error {
-		fmt.Println("| client | work | Wasmill, k/s | Kafka, k/s | ratio | client CPU per record, us | rounds |")
-		fmt.Println("|---|---|---|---|---|---|---|")
+		fmt.Println("| Client | Workload | Wasmill, k/s | Kafka, k/s | Ratio | Client CPU per record, µs | Client CPU ratio | Rounds |")
+		fmt.Println("|---|---|---|---|---|---|---|---|")
 		for _, language := range chosen {
 			if err := c.measureClients(ctx, language, rows); err != nil {
 				return fmt.Errorf("%s: %w", language, err)
@@ -118,9 +125,9 @@ func (c *contest) measureClients(ctx context.Context, language string, rows []wo
 			return fmt.Errorf("%s: %w", work, err)
 		}
 		rate := func(i int) string { return median(res.samples[i], rateOf, "") + res.coldMark(i) }
-		cpu := func(i int) string { return median(res.samples[i], func(s sample) float64 { return s.clients }, "") }
-		fmt.Printf("| %s | `%s` | %s | %s | %s | %s; %s | %d |\n",
-			language, work, rate(0), rate(1), res.ratioCell(ratio{0, 1}), cpu(0), cpu(1), res.rounds)
+		cpu := func(i int) string { return median(res.samples[i], clientsOf, "") }
+		fmt.Printf("| %s | `%s` | %s | %s | %s | %s; %s | %s | %d |\n",
+			language, work, rate(0), rate(1), res.ratioCell(ratio{0, 1}), cpu(0), cpu(1), res.cell(ratio{0, 1}, clientsOf), res.rounds)
 	}
 	return nil
 }

@@ -166,7 +166,7 @@ func (k *kafka) deploy(ctx context.Context, j job, input topic, d *deployment) e
 	}
 	start := startStreams
 	if j.python {
-		start, args = startPython, append([]string{k.nodes[0].Address, input.name}, d.outputs...)
+		start = startPython
 	}
 	app, err := start(ctx, k.tools, state, args)
 	if err != nil {

@@ -144,7 +144,7 @@ func (f *flow) turn(count int, interval time.Duration) (sample, error) {
 }
 
 func (f *flow) send(b *burst) error {
-	const chunkBytes, maxEventBytes = 64 << 10, 512
+	const chunkBytes, maxEventBytes = 64 << 10, 1024
 	var chunk []byte
 	for i := range b.count {
 		if b.interval > 0 {

@@ -15,11 +15,13 @@ type jobContest struct {
 	*contest
 	flushes []string // Wasmill's topics are measured with each of these settings
 	rate    int      // events per second while latency is measured; 0 skips that
+	http    bool     // also measure Wasmill's HTTP API
 	costs   bool     // measure only at that rate, and count the work of the servers
 }
 
 // side is one product and configuration in a job.
 type side struct {
+	job            job
 	host           jobHost
 	sync           bool
 	product, notes string
@@ -37,12 +39,16 @@ type jobResult struct {
 	paced     result
 }
 
-func (c jobContest) sides(j job) (all []side, kafkaIndex int) {
+// sides returns the sides of a group of jobs. Kafka has one side, which runs the first job.
+func (c jobContest) sides(group []job) (all []side, kafkaIndex int) {
 	kafkaIndex = -1
 	for _, p := range c.peers {
+		if _, isHTTP := p.(*wasmill); isHTTP && !c.http {
+			continue
+		}
 		switch host := p.(type) {
 		case *kafka:
-			product := host.name()
+			j, product := group[0], host.name()
 			if j.python {
 				product += " + confluent-kafka"
 			} else if j.streams != "" {
@@ -52,35 +58,39 @@ func (c jobContest) sides(j job) (all []side, kafkaIndex int) {
 			if j.synced {
 				notes = "fsync"
 			}
-			kafkaIndex, all = len(all), append(all, side{host, j.synced, product, notes})
+			kafkaIndex, all = len(all), append(all, side{j, host, j.synced, product, notes})
 		case jobHost:
-			for _, flush := range c.flushes {
-				all = append(all, side{host, flush == "fsync", host.name(), flush})
+			for _, j := range group {
+				for _, flush := range c.flushes {
+					all = append(all, side{j, host, flush == "fsync", host.name(), flush})
+				}
 			}
 		}
 	}
 	return all, kafkaIndex
 }
 
-func (c jobContest) measure(ctx context.Context, j job, e *events) (r jobResult, err error) {
+// measure runs a group of jobs in the same rounds. Call of for the result of each.
+func (c jobContest) measure(ctx context.Context, group []job, e *events) (r jobResult, err error) {
 	if err := c.fillCache(ctx); err != nil {
 		return r, err
 	}
-	r.job, r.rate = j, c.rate
-	r.sides, r.kafka = c.sides(j)
+	r.rate = c.rate
+	r.sides, r.kafka = c.sides(group)
 	var saturated, paced []entrant
 	var ratios []ratio
 	for i, s := range r.sides {
-		input := topic{name: fmt.Sprintf("%s-%d", j.name, i), partitions: j.partitions, sync: s.sync}
+		name := fmt.Sprintf("%s on %s", s.job.name, s)
+		input := topic{name: fmt.Sprintf("%s-%d", s.job.name, i), partitions: s.job.partitions, sync: s.sync}
 		var f *flow
-		if f, err = startFlow(ctx, s.host, j, input, e); err != nil {
-			return r, fmt.Errorf("%s: %w", s, err)
+		if f, err = startFlow(ctx, s.host, s.job, input, e); err != nil {
+			return r, fmt.Errorf("%s: %w", name, err)
 		}
 		defer func() { err = errors.Join(err, f.close(ctx)) }()
 		settled := func(s sample, err error) (sample, error) { return s, errors.Join(err, settle(ctx)) }
-		saturated = append(saturated, entrant{s.String(), func() (sample, error) { return settled(f.saturate(c.each)) }})
+		saturated = append(saturated, entrant{name, func() (sample, error) { return settled(f.saturate(c.each)) }})
 		pace := func() (sample, error) { return f.pace(c.rate, c.each) }
-		paced = append(paced, entrant{s.String(), func() (sample, error) {
+		paced = append(paced, entrant{name, func() (sample, error) {
 			if c.costs {
 				return settled(f.counted(pace))
 			}
@@ -99,6 +109,22 @@ func (c jobContest) measure(ctx context.Context, j job, e *events) (r jobResult,
 	return r, err
 }
 
+// of reduces the result of a group to the sides of one job and Kafka's.
+func (r jobResult) of(j job) jobResult {
+	part := jobResult{job: j, kafka: -1, rate: r.rate}
+	var kept []int
+	for i, s := range r.sides {
+		if i == r.kafka {
+			part.kafka = len(kept)
+		} else if s.job.name != j.name {
+			continue
+		}
+		kept, part.sides = append(kept, i), append(part.sides, s)
+	}
+	part.saturated, part.paced = r.saturated.of(kept), r.paced.of(kept)
+	return part
+}
+
 func milliseconds(quantile float64) func(sample) float64 {
 	return func(s sample) float64 { return s.percentile(quantile).Seconds() * 1e3 }
 }
@@ -111,7 +137,7 @@ func diskOf(s sample) float64      { return s.disk }
 // cpuToKafka formats the CPU time of a side relative to Kafka's.
 func (r jobResult) cpuToKafka(rounds result, side int) string {
 	if r.kafka >= 0 && side != r.kafka {
-		return rounds.cpuCell(ratio{side, r.kafka})
+		return rounds.cell(ratio{side, r.kafka}, processorOf)
 	}
 	return "-"
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/maphash"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,7 +26,9 @@ type job struct {
 type logic struct {
 	// streams names the topology in Jobs.java. It is empty if the consumer reads the input topic.
 	streams string
-	python  bool // total.py runs instead of Kafka Streams
+	python  bool // jobs.py runs instead of Kafka Streams
+	// guest is the module's name in guests. It is empty if the stages are built-in plugins.
+	guest string
 	// stages are Wasmill's equivalent, given the names of the output topics.
 	stages  func(outputs []string) []client.Stage
 	derived bool // the stages run in a derivation instead of a write pipeline
@@ -60,7 +63,7 @@ var jobs = append([]job{
 	{"keyed", "keyed records, 100 partitions", 100, record.CodecNone, relaying},
 	{"keyed-synced", "keyed records, 100 partitions, and Kafka syncs too", 100, record.CodecNone, relayingSynced()},
 	{"keyed-zstd", "keyed records, 100 partitions, compressed by the producer", 100, record.CodecZstd, relaying},
-}, totalJobs()...)
+}, guestJobs()...)
 
 var relaying = logic{
 	outputs: 1,
@@ -146,16 +149,30 @@ func (c *checker) input(dst []byte, n int) (key, value []byte) {
 	return e.key(n + 1), append(dst, e.shape(n).plain...)
 }
 
-// selectedJobs returns the jobs of a comma-separated list.
-func selectedJobs(names string) (chosen []job, err error) {
-	for name := range strings.SplitSeq(names, ",") {
-		i := slices.IndexFunc(jobs, func(j job) bool { return j.name == name })
-		if i < 0 {
-			return nil, fmt.Errorf("unknown job %q; see -list", name)
+// selectedJobs returns the jobs that match a comma-separated list of patterns. The jobs of a group differ only in
+// Wasmill's module, so one run of Kafka's side serves them all.
+func selectedJobs(patterns string) (groups [][]job, _ error) {
+	for pattern := range strings.SplitSeq(patterns, ",") {
+		matching := slices.DeleteFunc(slices.Clone(jobs), func(j job) bool {
+			match, _ := path.Match(pattern, j.name) // an invalid pattern matches nothing
+			return !match
+		})
+		if len(matching) == 0 {
+			return nil, fmt.Errorf("unknown job %q; see -list", pattern)
 		}
-		chosen = append(chosen, jobs[i])
+		for _, j := range matching {
+			if i := slices.IndexFunc(groups, func(g []job) bool { return j.sharesPeer(g[0]) }); i >= 0 {
+				groups[i] = append(groups[i], j)
+			} else {
+				groups = append(groups, []job{j})
+			}
+		}
 	}
-	return chosen, nil
+	return groups, nil
+}
+
+func (j job) sharesPeer(other job) bool {
+	return j.guest != "" && j.streams == other.streams && j.python == other.python
 }
 
 // checker compares the results of a job with the expected bytes, topic and order per key. Calls for different output

@@ -69,6 +69,63 @@ func TestVariedEventsHaveManyShapes(t *testing.T) {
 	}
 }
 
+func TestRequestsAreWideAndVaried(t *testing.T) {
+	e, size, counts := newEvents().encodedBy(jsonRequest), 0, map[string]int{}
+	for n, s := range e.shapes {
+		input, result := appendEvent(nil, n, s.plain), requesting.result(nil, n, &s)
+		if !json.Valid(input) || !json.Valid(result) {
+			t.Fatalf("invalid JSON: %s or %s", input, result)
+		}
+		size += len(input)
+		for _, text := range []string{`"url":"/health`, `"user":`, `"referer":null`, `\"`, `\n`, "ü"} {
+			if strings.Contains(string(input), text) {
+				counts[text]++
+			}
+		}
+	}
+	if size /= shapeCount; size < 650 || size > 750 || len(counts) != 6 {
+		t.Errorf("requests have %d bytes and the features %v", size, counts)
+	}
+	for text, count := range counts {
+		if count < shapeCount/10 || count > shapeCount*7/10 {
+			t.Errorf("%d of %d requests contain %s", count, shapeCount, text)
+		}
+	}
+}
+
+func TestJobsWithTheSamePeerFormAGroup(t *testing.T) {
+	groups, err := selectedJobs("total-go,pipeline,pipeline-varied,total-p*,total-go-avro,total-rust,requests-go*")
+	var got []string
+	for _, group := range groups {
+		var names []string
+		for _, j := range group {
+			names = append(names, j.name)
+		}
+		got = append(got, strings.Join(names, "+"))
+	}
+	want := "total-go+total-rust pipeline pipeline-varied total-python total-python-avro total-go-avro requests-go+requests-go-untyped"
+	if err != nil || strings.Join(got, " ") != want {
+		t.Errorf("groups %q, error %v", got, err)
+	}
+}
+
+func TestJobOfAGroupHasItsOwnSamples(t *testing.T) {
+	a, b := job{name: "a"}, job{name: "b"}
+	r := jobResult{
+		sides: []side{{job: a, product: "A"}, {job: b, product: "B"}, {job: a, product: "Kafka"}}, kafka: 2,
+		saturated: result{
+			samples: [][]sample{{{rate: 1, processor: 1}}, {{rate: 2, processor: 2}}, {{rate: 4, processor: 8}}},
+			steady:  []bool{true, true, false}, rounds: 1,
+		},
+	}
+	var table strings.Builder
+	r.of(b).print(&table)
+	if got := table.String(); strings.Contains(got, "| A,") || !strings.Contains(got, "| 2.00 | 0.25 (0.25–0.25) |") ||
+		!strings.Contains(got, "| Kafka,  | 4.00 k ‡ |") {
+		t.Errorf("the table is:\n%s", got)
+	}
+}
+
 func TestCheckerCounts(t *testing.T) {
 	e := newEvents()
 	check := newChecker(counting, e)
@@ -135,6 +192,10 @@ func TestJobsOnWasmill(t *testing.T) {
 	l := p.(listener)
 	for name, host := range map[string]jobHost{"http": l.brokers, "kafka": l} {
 		for _, j := range jobs {
+			// These guests take many seconds to build, and one needs Cargo.
+			if strings.HasPrefix(guests[j.guest], guestDirectory) && os.Getenv("WASMILL_TEST_GUESTS") == "" {
+				continue
+			}
 			if j.tableRows > 0 {
 				j.logic = j.withTableRows(500)
 			}

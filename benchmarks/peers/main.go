@@ -6,7 +6,7 @@
 //	go run ./benchmarks/peers -peers listener,kafka        # also Wasmill's Kafka listener
 //	go run ./benchmarks/peers -brokers 3                   # clusters, with three copies of everything
 //	go run ./benchmarks/peers -jobs pipeline,count -each 2s # from producer to consumer, against Kafka Streams
-//	go run ./benchmarks/peers -clients python,typescript   # against kafka-python and KafkaJS
+//	go run ./benchmarks/peers -clients python,typescript   # against confluent-kafka and KafkaJS
 //	go run ./benchmarks/peers -link                        # a link against MirrorMaker 2
 //
 // What is equal: connections, bytes of a request, partitions (a stream in NATS), durability, and the way in which
@@ -44,6 +44,7 @@ type settings struct {
 	clients string
 	flush   string
 	rate    int
+	http    bool
 	costs   bool
 	fill    bool
 	chart   string
@@ -72,9 +73,11 @@ func main() {
 	flag.StringVar(&s.binary, "binary", "", "Wasmill's binary; built from this tree by default")
 	flag.StringVar(&s.tools, "tools", ".tools", "folder for Kafka and NATS, which are fetched when they are not there")
 	flag.StringVar(&s.dir, "dir", "", "folder for data; a temporary one by default")
-	flag.StringVar(&s.jobs, "jobs", "", "comma-separated end-to-end jobs to run instead of the workloads; NATS is left out")
+	flag.StringVar(&s.jobs, "jobs", "",
+		"end-to-end jobs to run instead of the workloads, by comma-separated names or patterns; NATS is left out")
+	flag.BoolVar(&s.http, "http", true, "run jobs over Wasmill's HTTP API; false needs listener in -peers")
 	flag.StringVar(&s.clients, "clients", "",
-		"clients to compare with Kafka's instead of the workloads: python, typescript or python,typescript")
+		"comma-separated clients to compare instead of the workloads: python (with confluent-kafka), kafka-python, typescript")
 	flag.StringVar(&s.flush, "flush", "fsync", "flush setting of Wasmill's topics in jobs and links: fsync, relaxed or fsync,relaxed")
 	flag.IntVar(&s.rate, "rate", 20_000, "records per second while a job's latency is measured; 0 skips that")
 	flag.BoolVar(&s.costs, "costs", false, "run jobs only at -rate, and report the CPU time, system calls and messages per 1,000 records")
@@ -86,10 +89,10 @@ func main() {
 	flag.Parse()
 	if *list {
 		for _, w := range workloads {
-			fmt.Printf("%-20s %s\n", w.name, w)
+			fmt.Printf("%-28s %s\n", w.name, w)
 		}
 		for _, j := range jobs {
-			fmt.Printf("%-20s %s\n", "-jobs "+j.name, j.what)
+			fmt.Printf("%-28s %s\n", "-jobs "+j.name, j.what)
 		}
 		return
 	}
@@ -185,24 +188,29 @@ func planJobs(s settings) (func(context.Context, *contest) error, error) {
 	if s.tableRows < 1 {
 		return nil, errors.New("-table-rows must be at least 1")
 	}
-	chosen, err := selectedJobs(s.jobs)
+	if !s.http && !strings.Contains(s.peers, "listener") {
+		return nil, errors.New("-http=false leaves no side for Wasmill; add listener to -peers")
+	}
+	groups, err := selectedJobs(s.jobs)
 	return func(ctx context.Context, c *contest) error {
 		e := newEvents()
-		for i, j := range chosen {
-			if j.tableRows > 0 {
+		for i, group := range groups {
+			if j := &group[0]; j.tableRows > 0 {
 				j.logic, j.what = j.withTableRows(s.tableRows), fmt.Sprintf("%s, %d keys", j.what, s.tableRows)
 			}
-			res, err := jobContest{c, flushes, s.rate, s.costs}.measure(ctx, j, e)
+			res, err := jobContest{c, flushes, s.rate, s.http, s.costs}.measure(ctx, group, e)
 			if err != nil {
-				return fmt.Errorf("%s: %w", j.name, err)
+				return err
 			}
-			if s.costs {
-				res.printCosts(os.Stdout)
-				continue
+			for _, j := range group {
+				if s.costs {
+					res.of(j).printCosts(os.Stdout)
+				} else {
+					res.of(j).print(os.Stdout)
+				}
 			}
-			res.print(os.Stdout)
 			if i == 0 && s.chart != "" {
-				if err := os.WriteFile(s.chart, res.chart(), 0o644); err != nil {
+				if err := os.WriteFile(s.chart, res.of(group[0]).chart(), 0o644); err != nil {
 					return err
 				}
 			}

@@ -31,6 +31,17 @@ type result struct {
 	precision float64
 }
 
+// of reduces a result to the entrants with the given indexes.
+func (r result) of(entrants []int) result {
+	part := result{rounds: r.rounds, precision: r.precision}
+	if r.rounds > 0 {
+		for _, i := range entrants {
+			part.samples, part.steady = append(part.samples, r.samples[i]), append(part.steady, r.steady[i])
+		}
+	}
+	return part
+}
+
 // Marks on figures that must not be trusted as much as the others.
 const (
 	markUnsettled = "†"
@@ -144,10 +155,10 @@ func (r result) settled(ratios []ratio) bool {
 	return true
 }
 
-// cpuCell formats the ratio of two entrants' CPU times per record.
-func (r result) cpuCell(q ratio) string {
-	if cpu, ok := r.interval(q, processorOf); ok {
-		return cpu.String()
+// cell formats the ratio of a value of two entrants.
+func (r result) cell(q ratio, value func(sample) float64) string {
+	if i, ok := r.interval(q, value); ok {
+		return i.String()
 	}
 	return "-"
 }

@@ -70,7 +70,7 @@ func (t table) row(w workload, res result) {
 	}
 	cells = append(cells, strings.Join(latencies, "; "), strings.Join(processor, "; "))
 	for _, r := range t.cpuRatios() {
-		cells = append(cells, res.cpuCell(r))
+		cells = append(cells, res.cell(r, processorOf))
 	}
 	cells = append(cells, strconv.Itoa(res.rounds))
 	fmt.Println("| " + strings.Join(cells, " | ") + " |")

@@ -1,42 +1,17 @@
 package main
 
 import (
-	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
-
-	"github.com/wasmill/wasmill/plugins"
-	"github.com/wasmill/wasmill/sdk"
-	client "github.com/wasmill/wasmill/sdk/client/go"
-	"github.com/wasmill/wasmill/wasm/javascript"
-	"github.com/wasmill/wasmill/wasm/python"
 )
 
-// totalJobs run the example "total" of each SDK, which masks the customer's address and adds the sum of the items.
-func totalJobs() (all []job) {
-	for _, language := range []string{"go", "rust", "javascript"} {
-		name := "total-" + language
-		all = append(all,
-			job{name: name, what: "a user's own transform of JSON in " + language + ", 4 partitions", partitions: 4, logic: totalling(name, nil)},
-			job{name: name + "-avro", what: name + ", with Avro records", partitions: 4, logic: totalling(name, avroPurchases)})
-	}
-	l := totalling("total-python", nil)
-	l.python = true
-	return append(all, job{name: "total-python", what: "a user's own transform of JSON in python, 4 partitions", partitions: 4, logic: l})
-}
-
-// totalling takes a nil schema for JSON.
-func totalling(module string, schema *eventSchema) logic {
+// totalling masks the customer's address and adds the sum of the items. It takes a nil schema for JSON.
+func totalling(schema *eventSchema) logic {
 	l := relaying
 	l.streams, l.encoding, l.schema, l.result = "total", jsonPurchase, schema, cleaning.result
-	l.stages = func([]string) []client.Stage { return []client.Stage{{Module: module, Decode: schema != nil}} }
 	if schema != nil {
 		l.streams, l.encoding = "total-avro", schema.encoding
 		l.result = func(dst []byte, n int, s *shape) []byte { return schema.appendEvent(dst, n, s.redacted) }
@@ -95,47 +70,4 @@ func avroPurchase(o order, layout *rand.Rand) []byte {
 		b = binary.AppendVarint(b, int64(it.qty))
 	}
 	return binary.LittleEndian.AppendUint64(appendAvroStrings(append(b, 0), o.session), math.Float64bits(p.total))
-}
-
-// moduleOf returns a built-in plugin, or the example of one of totalJobs from this tree.
-func moduleOf(ctx context.Context, name string) ([]byte, error) {
-	language, isExample := strings.CutPrefix(name, "total-")
-	if !isExample {
-		return plugins.Module(name)
-	}
-	goMod, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
-	if err != nil {
-		return nil, fmt.Errorf("find the examples: %w", err)
-	}
-	sdks := filepath.Join(filepath.Dir(string(goMod)), "sdk")
-	switch language {
-	case "go":
-		return buildGo(ctx, filepath.Join(sdks, "go/examples/total"))
-	case "rust":
-		return os.ReadFile(filepath.Join(sdks, "rust/guests/total.wasm"))
-	case "python":
-		script, err := os.ReadFile(filepath.Join(sdks, "python/examples/total.py"))
-		if err != nil {
-			return nil, err
-		}
-		return python.Module("total.py", script, nil)
-	}
-	script, err := os.ReadFile(filepath.Join(sdks, "js/examples/total.js"))
-	if err != nil {
-		return nil, err
-	}
-	return javascript.Module("total.js", script)
-}
-
-func buildGo(ctx context.Context, source string) (_ []byte, err error) {
-	dir, err := os.MkdirTemp("", "wasmill-guest-")
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	file := filepath.Join(dir, "guest.wasm")
-	if err := sdk.BuildGo(ctx, source, file); err != nil {
-		return nil, err
-	}
-	return os.ReadFile(file)
 }

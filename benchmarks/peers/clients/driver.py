@@ -1,16 +1,19 @@
-"""Runs the Python client or kafka-python. ../clients.go describes the protocol."""
+"""Runs the Python client or a Kafka client. ../clients.go describes the protocol.
 
+Usage: driver.py confluent-kafka|kafka-python
+"""
+
+import functools
 import json
 import sys
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
-
-import kafka
 
 import wasmill
 
 CHUNK = 100  # records between two readings of the clock
+POLL_RECORDS = 10_000
 
 
 class Turn(NamedTuple):
@@ -37,7 +40,7 @@ class Meter:
         return f"{self.records} {time.perf_counter() - self._began} {time.process_time() - self._cpu}"
 
 
-def produce(turn: Turn, send: Callable[[bytes], object], flush: Callable[[], None]) -> str:
+def produce(turn: Turn, send: Callable[[bytes], object], flush: Callable[[], None], poll: Callable[[], object] | None = None) -> str:
     value = turn.value.encode()
     send(value)  # connects
     flush()
@@ -46,17 +49,27 @@ def produce(turn: Turn, send: Callable[[bytes], object], flush: Callable[[], Non
         for _ in range(CHUNK):
             send(value)
         meter.records += CHUNK
+        if poll:
+            poll()
     flush()
     return meter.report()
 
 
-def consume(turn: Turn, polls: Iterable[Iterable[wasmill.Record]]) -> str:
+def count_records(records: Iterable, size: int) -> int:
+    return sum(len(record.value or b"") == size for record in records)
+
+
+def count_messages(messages: Iterable, size: int) -> int:
+    return sum(len(message.value() or b"") == size for message in messages)
+
+
+def consume(turn: Turn, polls: Iterable[Iterable], count: Callable[[Iterable, int], int] = count_records) -> str:
     """Reads the records of each poll. The first poll connects and is not measured."""
     polls, size = iter(polls), len(turn.value)
     next(polls)
     meter = Meter(turn.seconds)
     for records in polls:
-        meter.records += sum(len(record.value or b"") == size for record in records)
+        meter.records += count(records, size)
         if not meter.running():
             break
     return meter.report()
@@ -70,9 +83,47 @@ def run_wasmill(turn: Turn) -> str:
         return produce(turn, producer.send, producer.flush)
 
 
-def run_kafka(turn: Turn) -> str:
+def run_confluent_kafka(turn: Turn) -> str:
+    import confluent_kafka
+
     if turn.operation == "consume":
-        consumer = kafka.KafkaConsumer(bootstrap_servers=turn.server, max_poll_records=10_000, metrics_enabled=False)
+        # The default backoff of a second leaves the consumer idle.
+        consumer = confluent_kafka.Consumer(
+            {"bootstrap.servers": turn.server, "group.id": "unused", "enable.auto.commit": False, "fetch.queue.backoff.ms": 10}
+        )
+        partition = confluent_kafka.TopicPartition(turn.topic, 0, confluent_kafka.OFFSET_BEGINNING)
+        _, end = consumer.get_watermark_offsets(partition)
+        consumer.assign([partition])
+
+        def polls() -> Iterator[list]:
+            yield consumer.consume(1)  # a larger first poll would prefetch records outside the measurement
+            for offset in range(1, end, POLL_RECORDS):
+                yield consumer.consume(min(POLL_RECORDS, end - offset))
+
+        report = consume(turn, polls(), count_messages)
+        consumer.close()
+        return report
+
+    def fail(error: confluent_kafka.KafkaError, _message: confluent_kafka.Message) -> None:
+        raise confluent_kafka.KafkaException(error)
+
+    producer = confluent_kafka.Producer(
+        {
+            "bootstrap.servers": turn.server,
+            "enable.idempotence": True,
+            "queue.buffering.max.messages": 0,
+            "on_delivery": fail,
+            "delivery.report.only.error": True,
+        }
+    )
+    return produce(turn, functools.partial(producer.produce, turn.topic), producer.flush, functools.partial(producer.poll, 0))
+
+
+def run_kafka_python(turn: Turn) -> str:
+    import kafka
+
+    if turn.operation == "consume":
+        consumer = kafka.KafkaConsumer(bootstrap_servers=turn.server, max_poll_records=POLL_RECORDS, metrics_enabled=False)
         partition = kafka.TopicPartition(turn.topic, 0)
         consumer.assign([partition])
         consumer.seek_to_beginning()
@@ -95,6 +146,7 @@ def run_kafka(turn: Turn) -> str:
     return report
 
 
+run_kafka = {"confluent-kafka": run_confluent_kafka, "kafka-python": run_kafka_python}[sys.argv[1]]
 for line in sys.stdin:
     turn = Turn(**json.loads(line))
     print({"wasmill": run_wasmill, "kafka": run_kafka}[turn.product](turn), flush=True)

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.StreamReadFeature;
+import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.WireFormat;
@@ -11,6 +12,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Arrays;
+import java.util.Locale;
 import java.util.Properties;
 import org.apache.avro.Schema;
 import org.apache.avro.generic.GenericData;
@@ -36,7 +38,7 @@ import org.apache.kafka.streams.state.Stores;
 /**
  * The Kafka Streams side of the benchmark jobs.
  *
- * <p>Usage: Jobs pipeline|pipeline-avro|pipeline-protobuf|total|total-avro|count|regroup|lookup|lookup-memory|lookup-once BROKERS STATE_DIR INPUT OUTPUT... [SCHEMA]
+ * <p>Usage: Jobs pipeline|pipeline-avro|pipeline-protobuf|total|total-avro|requests|count|regroup|lookup|lookup-memory|lookup-once BROKERS STATE_DIR INPUT OUTPUT... [SCHEMA]
  */
 public final class Jobs {
     public static void main(String[] args) {
@@ -67,12 +69,16 @@ public final class Jobs {
                         .addSink("rest", args[4], "clean")
                         .addSink("eu", args[5], "clean");
             }
-            case "total", "total-avro" -> {
+            case "total", "total-avro", "requests" -> {
                 config.put("producer.linger.ms", 5);
                 topology = new Topology()
                         .addSource("input", input)
-                        .addProcessor("total", () -> job.equals("total") ? new Total() : new TotalAvro(args[5]), "input")
-                        .addSink("output", args[4], "total");
+                        .addProcessor("change", () -> switch (job) {
+                            case "total" -> new Total();
+                            case "total-avro" -> new TotalAvro(args[5]);
+                            default -> new Requests();
+                        }, "input")
+                        .addSink("output", args[4], "change");
             }
             case "count", "regroup" -> {
                 config.put("processing.guarantee", "exactly_once_v2");
@@ -293,6 +299,77 @@ public final class Jobs {
                 }
             }
             return price * quantity;
+        }
+    }
+
+    /** Cleans a request log in one pass of Jackson's streaming parser. It encodes only the strings that change. */
+    private static final class Requests extends ContextualProcessor<byte[], byte[], byte[], byte[]> {
+        private static final JsonFactory JSON = new JsonFactory();
+        private static final String[][] BROWSERS = {{"Edg/", "edge"}, {"Firefox/", "firefox"}, {"Chrome/", "chrome"}, {"Safari/", "safari"}};
+
+        private final JsonStringEncoder strings = JsonStringEncoder.getInstance();
+        private final ByteArrayOutputStream out = new ByteArrayOutputStream();
+        private int copied;
+
+        @Override
+        public void process(Record<byte[], byte[]> record) {
+            byte[] value = record.value();
+            String browser = "other";
+            out.reset();
+            copied = 0;
+            try (JsonParser parser = JSON.createParser(value)) {
+                parser.nextToken();
+                for (String name; (name = parser.nextFieldName()) != null; parser.skipChildren()) {
+                    if (parser.nextToken() != JsonToken.VALUE_STRING) {
+                        continue;
+                    }
+                    switch (name) {
+                        case "url" -> {
+                            String url = parser.getText();
+                            if (url.startsWith("/health")) {
+                                return;
+                            }
+                            replace(parser, value, before(url, '?'));
+                        }
+                        case "client_ip" -> {
+                            String address = parser.getText();
+                            replace(parser, value, address.substring(0, address.lastIndexOf('.')) + ".0");
+                        }
+                        case "user" -> replace(parser, value, parser.getText().toLowerCase(Locale.ROOT));
+                        case "message" -> replace(parser, value, before(parser.getText(), '\n'));
+                        case "user_agent" -> browser = browserOf(parser.getText());
+                        default -> { }
+                    }
+                }
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+            out.write(value, copied, value.length - 1 - copied);
+            out.writeBytes((",\"browser\":\"" + browser + "\"}").getBytes(UTF_8));
+            context().forward(record.withValue(out.toByteArray()));
+        }
+
+        /** Replaces the text between the quotation marks of the current string. */
+        private void replace(JsonParser parser, byte[] value, String text) throws IOException {
+            if (!text.equals(parser.getText())) {
+                out.write(value, copied, (int) parser.currentTokenLocation().getByteOffset() + 1 - copied);
+                out.writeBytes(strings.quoteAsUTF8(text));
+                copied = (int) parser.currentLocation().getByteOffset() - 1;
+            }
+        }
+
+        private static String before(String text, char separator) {
+            int end = text.indexOf(separator);
+            return end < 0 ? text : text.substring(0, end);
+        }
+
+        private static String browserOf(String agent) {
+            for (String[] browser : BROWSERS) {
+                if (agent.contains(browser[0])) {
+                    return browser[1];
+                }
+            }
+            return "other";
         }
     }
 
