@@ -14,6 +14,7 @@ import wasmill
 
 CHUNK = 100  # records between two readings of the clock
 POLL_RECORDS = 10_000
+QUEUE_RECORDS = 20_000  # a longer queue makes confluent-kafka pay for page faults
 
 
 class Turn(NamedTuple):
@@ -40,7 +41,9 @@ class Meter:
         return f"{self.records} {time.perf_counter() - self._began} {time.process_time() - self._cpu}"
 
 
-def produce(turn: Turn, send: Callable[[bytes], object], flush: Callable[[], None], poll: Callable[[], object] | None = None) -> str:
+def produce(
+    turn: Turn, send: Callable[[bytes], object], flush: Callable[[], None], poll: Callable[[], object] | None = None
+) -> str:
     value = turn.value.encode()
     send(value)  # connects
     flush()
@@ -89,7 +92,12 @@ def run_confluent_kafka(turn: Turn) -> str:
     if turn.operation == "consume":
         # The default backoff of a second leaves the consumer idle.
         consumer = confluent_kafka.Consumer(
-            {"bootstrap.servers": turn.server, "group.id": "unused", "enable.auto.commit": False, "fetch.queue.backoff.ms": 10}
+            {
+                "bootstrap.servers": turn.server,
+                "group.id": "unused",
+                "enable.auto.commit": False,
+                "fetch.queue.backoff.ms": 10,
+            }
         )
         partition = confluent_kafka.TopicPartition(turn.topic, 0, confluent_kafka.OFFSET_BEGINNING)
         _, end = consumer.get_watermark_offsets(partition)
@@ -111,12 +119,17 @@ def run_confluent_kafka(turn: Turn) -> str:
         {
             "bootstrap.servers": turn.server,
             "enable.idempotence": True,
-            "queue.buffering.max.messages": 0,
             "on_delivery": fail,
             "delivery.report.only.error": True,
         }
     )
-    return produce(turn, functools.partial(producer.produce, turn.topic), producer.flush, functools.partial(producer.poll, 0))
+
+    def poll() -> None:
+        producer.poll(0)
+        while len(producer) > QUEUE_RECORDS:
+            producer.poll(0.001)
+
+    return produce(turn, functools.partial(producer.produce, turn.topic), producer.flush, poll)
 
 
 def run_kafka_python(turn: Turn) -> str:
