@@ -93,11 +93,9 @@ func (r *run) updateChapters(chosen []section, chapters []chapter) error {
 		title, _, _ := strings.Cut(old[1], "\n")
 		return fmt.Errorf("page.tmpl has no chapter %q; rename or delete it in %s", title, file)
 	}
-	files := map[string][]byte{}
-	if slices.ContainsFunc(chosen, section.feedsHeadline) {
-		if files, err = p.summary(r.root); err != nil {
-			return err
-		}
+	files, err := p.summary(r.root)
+	if err != nil {
+		return err
 	}
 	files[pageFile] = []byte(strings.Join(updated, chapterStart))
 	return writeFiles(r.root, files)

@@ -53,7 +53,7 @@ func TestUpdateOfAllComparisonsWritesTheReadme(t *testing.T) {
 }
 
 func TestUpdateRefusesSectionsThatItCannotPublish(t *testing.T) {
-	for names, want := range map[string]string{"workloads": "README", "plugins,languages": "section hostile"} {
+	for names, want := range map[string]string{"workloads": "README", "plugins": "section hostile", "code": "section client"} {
 		chosen, err := selectSections(names)
 		check(t, err)
 		_, err = chaptersOf(chosen)

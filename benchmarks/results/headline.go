@@ -65,9 +65,11 @@ func (s section) feedsHeadline() bool {
 // headline returns the featured comparisons and the worst of all, from the best to the worst.
 func headline(outputs map[string]output) ([]comparison, error) {
 	var all []comparison
-	for name, o := range outputs {
-		for _, t := range o.tables() {
-			all = append(all, comparisons(name, t)...)
+	for _, s := range sections {
+		if s.feedsHeadline() {
+			for _, t := range outputs[s.name].tables() {
+				all = append(all, comparisons(s.name, t)...)
+			}
 		}
 	}
 	for i := range all {

@@ -164,13 +164,3 @@ func metricCell(values []float64) string {
 	}
 	return fmt.Sprintf("%.0f (%.0f–%.0f)", i.Median, i.Low, i.High)
 }
-
-// Ratio divides the runs of one benchmark by those of another.
-func (o output) Ratio(unit, of, to string) (measure.Interval, error) {
-	_, values := o.metric(unit)
-	ratio, ok := measure.RatioInterval(values[to], values[of])
-	if !ok {
-		return ratio, fmt.Errorf("no %s of %s and %s in the output of %s", unit, of, to, o.Command)
-	}
-	return ratio, nil
-}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"text/template"
 )
 
@@ -18,9 +19,10 @@ var templateFiles embed.FS
 
 var templates = template.Must(template.New("").Option("missingkey=error").ParseFS(templateFiles, "*.tmpl"))
 
-// readme.tmpl replaces the README's text between these lines.
+// readme.tmpl replaces the README's text between beginMarker and the next endMarker, and code.tmpl that after codeMarker.
 const (
 	beginMarker = "<!-- make results writes from here -->\n"
+	codeMarker  = "<!-- make results writes the languages from here -->\n"
 	endMarker   = "<!-- to here -->\n"
 )
 
@@ -56,7 +58,7 @@ func readPage(dir string, updates []string) (p page, err error) {
 		}
 	}
 	for _, s := range sections {
-		if _, updated := p.Out[s.name]; updated {
+		if p.has(s.name) {
 			continue
 		}
 		if p.Out[s.name], err = readOutput(dir, s.name); err != nil {
@@ -112,32 +114,50 @@ func publish(dir, root string, updates ...string) error {
 	return writeFiles(root, files)
 }
 
-// summary returns the README and its chart, by their paths in the tree.
-func (p page) summary(root string) (_ map[string][]byte, err error) {
-	if p.Headline, err = headline(p.Out); err != nil {
-		return nil, err
-	}
-	chart, err := os.ReadFile(p.chart)
-	if err != nil {
-		return nil, err
-	}
-	var summary bytes.Buffer
-	if err := templates.ExecuteTemplate(&summary, "readme.tmpl", p); err != nil {
-		return nil, err
-	}
+// summary returns the README and its chart, by their paths in the tree. It replaces the parts whose sections p has.
+func (p page) summary(root string) (map[string][]byte, error) {
 	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
 	if err != nil {
 		return nil, err
 	}
-	before, rest, _ := bytes.Cut(readme, []byte(beginMarker))
+	files := map[string][]byte{}
+	if slices.ContainsFunc(sections, func(s section) bool { return s.feedsHeadline() && p.has(s.name) }) {
+		if p.Headline, err = headline(p.Out); err != nil {
+			return nil, err
+		}
+		if files["benchmarks/"+chartFile], err = os.ReadFile(p.chart); err != nil {
+			return nil, err
+		}
+		if readme, err = p.replacePart(readme, beginMarker, "readme.tmpl"); err != nil {
+			return nil, err
+		}
+	}
+	if p.has("code") {
+		if readme, err = p.replacePart(readme, codeMarker, "code.tmpl"); err != nil {
+			return nil, err
+		}
+	}
+	files["README.md"] = readme
+	return files, nil
+}
+
+func (p page) has(section string) bool {
+	_, ok := p.Out[section]
+	return ok
+}
+
+// replacePart writes a template between a marker of the README and the next endMarker.
+func (p page) replacePart(readme []byte, marker, name string) ([]byte, error) {
+	var part bytes.Buffer
+	if err := templates.ExecuteTemplate(&part, name, p); err != nil {
+		return nil, err
+	}
+	before, rest, _ := bytes.Cut(readme, []byte(marker))
 	_, after, ok := bytes.Cut(rest, []byte(endMarker))
 	if !ok {
-		return nil, fmt.Errorf("README.md lacks the line %q or %q", beginMarker, endMarker)
+		return nil, fmt.Errorf("README.md lacks the line %q or %q", marker, endMarker)
 	}
-	return map[string][]byte{
-		"README.md":               fmt.Appendf(nil, "%s%s%s%s%s", before, beginMarker, summary.Bytes(), endMarker, after),
-		"benchmarks/" + chartFile: chart,
-	}, nil
+	return slices.Concat(before, []byte(marker), part.Bytes(), []byte(endMarker), after), nil
 }
 
 func writeFiles(root string, files map[string][]byte) error {

@@ -22,11 +22,13 @@ func measured(t *testing.T, o origin, ratios map[string]string) (dir, root strin
 	dir = runOf(t, root, &o).dir
 	texts := map[string]string{
 		"workloads": "| Workload | Kafka 4 | Wasmill / Kafka 4 | Wasmill (Kafka protocol) / Kafka 4 | CPU ratio to Kafka |\n|---|---|---|---|---|\n",
-		"languages": "BenchmarkTotal/javascript-2 \t 5\t 9 ns/op\t 3000 cpu-ns/record\t 700 fuel/record\n" +
-			"BenchmarkTotal/javascript-2 \t 5\t 9 ns/op\t 5000 cpu-ns/record\t 700 fuel/record\n" +
-			strings.Repeat("BenchmarkTotal/node-2 \t 5\t 9 ns/op\t 1000 cpu-ns/record\n", 2),
-		"security":     "BenchmarkAuthentication/fetch-64KiB-2 5 0.6 tls/open 0.9 tokens/open\n",
-		"transactions": "BenchmarkTransactions/a/b-2 5 300 transactions/s\nBenchmarkQueue/c-2 5 400 records/s\n",
+		"client": "| Client | Workload | Wasmill, k/s | Kafka, k/s | Client CPU ratio |\n|---|---|---|---|---|\n" +
+			"| python | `client-1k-1` | 9 | 9 | 1.70 (1.60–1.80) |\n| python | `client-100b-1` | 9 | 9 | 1.50 (1.40–1.60) |\n" +
+			"| python | `consume-1k` | 9 | " + cmp.Or(ratios["client/kafka"], "9") + " | 0.80 (0.70–0.90) |\n",
+		"code":     codeOutput(ratios),
+		"security": "BenchmarkAuthentication/fetch-64KiB-2 5 0.6 tls/open 0.9 tokens/open\n",
+		"transactions": "BenchmarkTransactions/a/b-2 5 300 transactions/s\nBenchmarkTransactions/a/b-2 5 500 transactions/s\n" +
+			"BenchmarkQueue/c-2 5 400 records/s\n",
 	}
 	for _, id := range slices.Sorted(maps.Keys(labels)) {
 		section, name, _ := strings.Cut(id, "/")
@@ -45,7 +47,7 @@ func measured(t *testing.T, o origin, ratios map[string]string) (dir, root strin
 		check(t, os.WriteFile(filepath.Join(dir, s.name+".out"), []byte(text), 0o644))
 	}
 	check(t, os.WriteFile(filepath.Join(dir, chartFile), []byte("<svg/>"), 0o644))
-	check(t, os.WriteFile(filepath.Join(root, "README.md"), []byte("top\n"+beginMarker+"old\n"+endMarker+"end\n"), 0o644))
+	check(t, os.WriteFile(filepath.Join(root, "README.md"), []byte("top\n"+beginMarker+"old\n"+endMarker+codeMarker+endMarker+"end\n"), 0o644))
 	return dir, root
 }
 
@@ -61,8 +63,7 @@ func TestPage(t *testing.T) {
 	check(t, publish(dir, root))
 	page := read(t, root, "benchmarks/RESULTS.md")
 	wanted := []string{
-		"| Commit | abc |", "| `javascript` | 4000 (3000–5000) | 700 (700–700) |", "| `node` | 1000 (1000–1000) | - |",
-		"takes 4.00 (3.00–5.00) times", "| `fetch-64KiB` | 0.90 (0.90–0.90) | 0.60 (0.60–0.60) |",
+		"| Commit | abc |", "| `a/b` | 400 (300–500) |", "| `fetch-64KiB` | 0.90 (0.90–0.90) | 0.60 (0.60–0.60) |",
 	}
 	for _, s := range sections {
 		wanted = append(wanted, output{Command: s.command}.Shell())
@@ -113,7 +114,8 @@ func TestIncompleteRunsAndTrialsLeaveTheTreeAlone(t *testing.T) {
 		"missing":       {section: "backup", want: "backup is not measured"},
 		"no table":      {section: "backup", text: "command\nplain text\n", want: "no table"},
 		"no comparison": {section: "workloads", text: "command\n| a |\n|---|\n| 1 |\n", want: "no ratio"},
-		"no metric":     {section: "languages", text: "command\nPASS\n", want: "no cpu-ns/record"},
+		"no job":        {section: "code", text: "command\n| a |\n|---|\n| 1 |\n", want: "no job total-rust"},
+		"no metric":     {section: "security", text: "command\nPASS\n", want: "no tokens/open"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir, root := measured(t, origin{Trial: c.trial}, nil)
@@ -135,8 +137,9 @@ func TestIncompleteRunsAndTrialsLeaveTheTreeAlone(t *testing.T) {
 }
 
 func TestReadmeHasTheMarkers(t *testing.T) {
-	_, rest, _ := strings.Cut(read(t, "../../README.md"), beginMarker)
-	if !strings.Contains(rest, endMarker) {
-		t.Errorf("README.md lacks %q or %q", beginMarker, endMarker)
+	for _, marker := range []string{beginMarker, codeMarker} {
+		if _, rest, _ := strings.Cut(read(t, "../../README.md"), marker); !strings.Contains(rest, endMarker) {
+			t.Errorf("README.md lacks %q or %q", marker, endMarker)
+		}
 	}
 }

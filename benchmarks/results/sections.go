@@ -33,6 +33,17 @@ var sections = []section{
 		trial: peersTrial, minutes: 12, diskGB: 25,
 	},
 	{
+		// Eight rounds are the fewest whose interval excludes the extremes.
+		name: "code",
+		command: "go run ./benchmarks/peers -peers listener,kafka -http=false -fill-cache=false -rounds 8 -limit 0 -v " +
+			"-warm-limit 3m -rate 0 -jobs total-*,requests-*",
+		trial: peersTrial, minutes: 16, diskGB: 40,
+	},
+	{
+		name: "client", command: "go run ./benchmarks/peers -clients python -fill-cache=false -rounds 8 -limit 0 -each 700ms -v",
+		trial: peersTrial, minutes: 4, diskGB: 4,
+	},
+	{
 		name: "nexmark", command: "go run ./benchmarks/nexmark",
 		trial: "-queries q0,q20 -events 20000 -warm 0 -fill-cache=false", minutes: 85, diskGB: 10,
 	},
@@ -55,10 +66,6 @@ var sections = []section{
 	{
 		name: "plugins", command: "go run ./benchmarks -only transforms -rounds 5 -each 200ms",
 		trial: "-rounds 1 -each 50ms -rows 100.B.*redact", minutes: 3, diskGB: 8,
-	},
-	{
-		name: "languages", command: "go test ./benchmarks/languages -run ^$ -bench . -benchtime 1s -count 7",
-		trial: "-benchtime 1x -count 1", minutes: 2, diskGB: 1,
 	},
 	{
 		name: "hostile", command: "go run ./benchmarks -only hostile -rounds 3 -each 1s",
