@@ -33,6 +33,8 @@ END
 "$work/node_modules/.bin/esbuild" --minify-whitespace --minify-identifiers <intl.js >"$work/intl.min.js"
 
 flags="--target=wasm32-wasip1 -Oz -DNDEBUG -D_GNU_SOURCE -D_WASI_EMULATED_PROCESS_CLOCKS -D_WASI_EMULATED_SIGNAL -mbulk-memory -mnontrapping-fptoint -msign-ext -ffunction-sections -fdata-sections"
+# wazero spills the values that LLVM prepares before a loop.
+flags="$flags -mllvm -opt-disable=licm -mllvm -disable-lsr -mllvm -opt-bisect-verbose=false"
 link="-nostartfiles -L/usr/lib/wasm32-wasi -Wl,--no-entry -Wl,--strip-all -Wl,--gc-sections -Wl,--stack-first -Wl,-z,stack-size=524288 -lwasi-emulated-process-clocks -lwasi-emulated-signal"
 headers="-isystem /usr/include/wasm32-wasi"
 

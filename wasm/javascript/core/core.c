@@ -16,6 +16,7 @@
 #include "web.h"
 
 void __wasm_call_ctors(void);
+void engine_prepare(JSContext *ctx);        /* objects.h */
 uint64_t profile_stack(JSRuntime *runtime); /* profile.h */
 
 enum { STACK_BYTES = 448 << 10 }; /* of the 512 KiB that build.sh links */
@@ -485,8 +486,6 @@ static void add_globals(void) {
     JS_SetPropertyStr(js, global, "console", console);
     JS_SetPropertyStr(js, global, "wasmill", wasmill);
     web_add_globals(js);
-    /* This iterator is never freed, so that QuickJS does not create its shape again for each for-of loop. */
-    JS_Eval(js, "[].values()", strlen("[].values()"), "<engine>", JS_EVAL_TYPE_GLOBAL);
     JS_FreeValue(js, math);
     JS_FreeValue(js, global);
 }
@@ -550,6 +549,7 @@ WM_EXPORT("_initialize") void initialize(void) {
     runtime = JS_NewRuntime();
     js = runtime == NULL ? NULL : JS_NewContext(runtime);
     if (js == NULL) stop("there is not enough memory for JavaScript");
+    engine_prepare(js);
     JS_SetMaxStackSize(runtime, STACK_BYTES);
     JS_SetPromiseHook(runtime, count_promise, NULL);
     JS_SetHostPromiseRejectionTracker(runtime, track_rejection, NULL);
@@ -604,6 +604,10 @@ static JSValue call_script(void) {
     return JS_UNDEFINED;
 }
 
+static void clear(JSValue *v) {
+    if (!JS_IsUndefined(*v)) JS_FreeValue(js, *v), *v = JS_UNDEFINED;
+}
+
 static void process(const wm_record *r, wm_out *o) {
     current = r;
     decisions = o;
@@ -614,14 +618,10 @@ static void process(const wm_record *r, wm_out *o) {
     JSValue misuse = frame_take_misuse();
     if (!JS_IsUndefined(misuse)) why = describe_error(misuse), JS_FreeValue(js, misuse);
     if (why == NULL && o->count == actions) why = check_drop(result);
-    JS_FreeValue(js, result);
-    JS_FreeValue(js, declared);
-    declared = JS_UNDEFINED;
+    clear(&result);
+    clear(&declared);
     current = NULL;
-    for (int i = KEY; i <= VALUE; i++) {
-        JS_FreeValue(js, texts[i]);
-        texts[i] = JS_UNDEFINED;
-    }
+    for (int i = KEY; i <= VALUE; i++) clear(&texts[i]);
     for (; lossy_texts != NULL; lossy_texts = lossy_texts->next) JS_FreeValue(js, lossy_texts->text);
     read_headers = false;
     numbers_reset();

@@ -29,11 +29,11 @@ static force_inline void set_mark(JSObject *object, frame_mark mark) {
 
 static force_inline bool is_partial(JSObject *object) { return object->is_exotic && object->class_id == JS_CLASS_OBJECT; }
 
-static force_inline uint32_t origin_of(JSValueConst value) {
-    if (!JS_IsObject(value) || JS_VALUE_GET_OBJ(value)->class_id != JS_CLASS_OBJECT) return 0;
-    frame_mark *mark = mark_of(JS_VALUE_GET_OBJ(value));
-    return mark->frame == frame_number ? mark->origin : 0;
+static force_inline uint32_t object_origin(JSObject *object) {
+    return object->class_id == JS_CLASS_OBJECT && mark_of(object)->frame == frame_number ? mark_of(object)->origin : 0;
 }
+
+static force_inline uint32_t origin_of(JSValueConst value) { return JS_IsObject(value) ? object_origin(JS_VALUE_GET_OBJ(value)) : 0; }
 
 static void frame_copy_origin(JSValueConst to, JSValueConst from) {
     JSObject *source = JS_VALUE_GET_OBJ(from);
@@ -64,11 +64,13 @@ static no_inline int refuse(JSContext *ctx, JSObject *object, JSAtom member, con
     return -1;
 }
 
+static force_inline bool frame_declares(JSObject *object, JSAtom key) {
+    return !is_partial(object) || (key != JS_ATOM_empty_string && find_own_property1(mark_of(object)->names, key) != NULL);
+}
+
 /* frame_check_member throws if a partial object does not declare a member. */
 static int frame_check_member(JSContext *ctx, JSObject *object, JSAtom key) {
-    if (!is_partial(object) || (key != JS_ATOM_empty_string && find_own_property1(mark_of(object)->names, key) != NULL) ||
-        JS_AtomGetKind(ctx, key) != JS_ATOM_KIND_STRING)
-        return 0;
+    if (frame_declares(object, key) || JS_AtomGetKind(ctx, key) != JS_ATOM_KIND_STRING) return 0;
     return refuse(ctx, object, key, "the field \"%s\" is not declared; add it to paths");
 }
 

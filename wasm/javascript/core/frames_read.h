@@ -3,24 +3,6 @@
 enum { FRAME_NULL, FRAME_FALSE, FRAME_TRUE, FRAME_INTEGER, FRAME_FLOAT, FRAME_STRING, FRAME_JSON, FRAME_ARRAY, FRAME_OBJECT };
 enum { FRAME_NAME_IDS = 1024, FRAME_MAX_DEPTH = 63 };
 
-#define FRAME_NOT_ASCII 0x8080808080808080u
-
-/* ---- Shapes --------------------------------------------------------------------------- */
-
-/* The shapes of recent objects. Without these references, QuickJS would create and free them for every record. */
-enum { SHAPE_CACHE_BITS = 7 };
-static JSShape *shape_cache[1 << SHAPE_CACHE_BITS];
-
-static force_inline void retain_shape(JSRuntime *rt, JSShape *shape) {
-    JSShape **slot = &shape_cache[shape->hash * 0x9E3779B9u >> (32 - SHAPE_CACHE_BITS)];
-    if (likely(*slot == shape) || !shape->is_hashed || shape->prop_count > MAX_COLLECTED) return;
-    JSShape *previous = *slot;
-    *slot = js_dup_shape(shape);
-    js_free_shape_null(rt, previous);
-}
-
-/* ---- Values --------------------------------------------------------------------------- */
-
 typedef struct {
     JSContext *ctx;
     const uint8_t *at;
@@ -32,21 +14,9 @@ static JSValue take_array(frame_reader *r, const uint8_t *p);
 
 static force_inline uint32_t frame_u32(const uint8_t *p) { return (uint32_t)json_load(p); }
 
-static no_inline JSValue take_string(JSContext *ctx, const uint8_t *p, uint32_t length) {
-    JSString *s = js_alloc_string_rt(ctx->rt, (int)(length | 7), false); /* whole words */
-    uint8_t *to = (uint8_t *)(s + 1);
-    uint64_t bits = 0;
-    uint32_t i = 0;
-    for (; i + 8 <= length; i += 8) {
-        bits |= json_load(p + i);
-        json_store(to + i, json_load(p + i));
-    }
-    uint64_t last = json_load(p + i) & (((uint64_t)1 << 8 * (length - i)) - 1); /* ends with the zero byte */
-    json_store(to + i, last);
-    s->len = length;
-    if (((bits | last) & FRAME_NOT_ASCII) == 0) return JS_MKPTR(JS_TAG_STRING, s);
-    JS_FreeValue(ctx, JS_MKPTR(JS_TAG_STRING, s));
-    return JS_NewStringLen(ctx, (const char *)p, length);
+static force_inline JSValue take_string(JSContext *ctx, const uint8_t *p, uint32_t length) {
+    JSValue ascii = make_ascii((const char *)p, length);
+    return JS_IsUndefined(ascii) ? JS_NewStringLen(ctx, (const char *)p, length) : ascii;
 }
 
 /* take_digits converts a number that a double may not hold. Like record.json(), it remembers the digits. */
@@ -82,79 +52,108 @@ static force_inline JSValue take_value(frame_reader *r, const uint8_t *p) {
 
 static no_inline JSValue take_array(frame_reader *r, const uint8_t *p) {
     uint32_t count = frame_u32(p);
-    JSValue array = JS_NewArray(r->ctx);
-    JSObject *a = JS_VALUE_GET_OBJ(array);
+    JSValue *values = count == 0 ? NULL : heap_malloc(count * sizeof(JSValue));
     r->at = p + 4;
-    if (count == 0) return array;
-    a->u.array.u.values = js_malloc_rt(r->ctx->rt, count * sizeof(JSValue));
-    a->u.array.u1.size = count;
-    for (uint32_t i = 0; i < count; a->u.array.count = ++i) a->u.array.u.values[i] = take_value(r, r->at);
-    a->prop[0].u.value = js_uint32(count); /* length */
-    return array;
+    for (uint32_t i = 0; i < count; i++) values[i] = take_value(r, r->at);
+    return make_array(r->ctx, values, count);
 }
 
-/* take_member returns a new reference to the value. The key is a new reference only if it sets *own_key. */
-static force_inline JSValue take_member(frame_reader *r, JSObject *names, JSAtom *key, bool *own_key) {
-    static JSAtom declared[FRAME_NAME_IDS + 1];
-    static JSObject *within[FRAME_NAME_IDS + 1];
-    const uint8_t *p = r->at;
-    uint64_t head = json_load(p);
-    uint32_t id = (uint32_t)head, length = (uint32_t)(head >> 32);
-    JSAtom atom = declared[id];
-    if (atom == JS_ATOM_NULL) {
-        atom = JS_NewAtomStr(r->ctx, JS_VALUE_GET_STRING(take_string(r->ctx, p + 8, length)));
-        if (id != 0) declared[id] = atom, within[id] = names_within(r->ctx, names, atom);
+/* The members of the paths, by their ids. */
+typedef struct {
+    JSAtom key;
+    JSObject *within;
+} frame_member;
+
+static frame_member frame_members[FRAME_NAME_IDS + 1];
+
+/* The ids of some of those keys. One of any object serves for the output. */
+static struct {
+    JSAtom key;
+    uint32_t id;
+} frame_ids[256];
+
+static JSAtom take_name(JSContext *ctx, const uint8_t *member) {
+    return JS_NewAtomStr(ctx, JS_VALUE_GET_STRING(take_string(ctx, member + 8, frame_u32(member + 4))));
+}
+
+/* take_key reads the name of a member that has no key in frame_members. For id 0, the result is a new reference. */
+static no_inline JSAtom take_key(JSContext *ctx, JSObject *names, const uint8_t *p) {
+    uint32_t id = frame_u32(p);
+    JSAtom key = take_name(ctx, p);
+    if (id == 0) return key;
+    frame_members[id] = (frame_member){key, names_within(ctx, names, key)};
+    frame_ids[key % countof(frame_ids)] = (typeof(*frame_ids)){key, id};
+    return key;
+}
+
+/* take_members adds members to an object one by one. Of repeated keys, the last one counts. */
+static no_inline void take_members(frame_reader *r, JSObject *object, JSObject *names, uint32_t count) {
+    for (; count > 0; count--) {
+        const uint8_t *p = r->at;
+        uint32_t id = frame_u32(p);
+        JSAtom key = frame_members[id].key != JS_ATOM_NULL ? frame_members[id].key : take_key(r->ctx, names, p);
+        r->names = frame_members[id].within;
+        JSValue value = take_value(r, p + 8 + frame_u32(p + 4));
+        JS_DefinePropertyValue(r->ctx, JS_MKPTR(JS_TAG_OBJECT, object), key, value, JS_PROP_C_W_E);
+        if (id == 0) JS_FreeAtom(r->ctx, key);
     }
-    r->names = within[id];
-    *key = atom;
-    *own_key = id == 0;
-    return take_value(r, p + 8 + length);
 }
 
-/* collected_object takes the references of the values. Of repeated keys, the last one counts. */
-static force_inline JSValue collected_object(JSContext *ctx, JSObject *prototype, json_members *m) {
-    JSShape *shape = find_shape(ctx->rt, prototype, m);
-    if (shape == NULL) shape = new_shape(ctx, prototype, m);
-    if (shape == NULL) {
-        JSValue object = JS_NewObject(ctx);
-        for (uint32_t i = 0; i < m->count; i++)
-            JS_DefinePropertyValue(ctx, object, m->keys[i], m->values[i].u.value, JS_PROP_C_W_E);
-        return object;
-    }
-    retain_shape(ctx->rt, shape);
-    return JS_NewObjectFromShape(ctx, shape, JS_CLASS_OBJECT, m->values);
-}
-
-static no_inline JSValue take_object(frame_reader *r, const uint8_t *p) {
+/* take_whole_object reads an object at or below the end of a path. Its keys can be any. */
+static no_inline JSValue take_whole_object(frame_reader *r, const uint8_t *p) {
     JSContext *ctx = r->ctx;
-    JSObject *prototype = JS_VALUE_GET_OBJ(ctx->class_proto[JS_CLASS_OBJECT]), *names = r->names;
-    uint32_t count = frame_u32(p + 4), hash = shape_initial_hash(prototype), i = 0;
-    uint64_t own_keys = 0; /* a bit for each of m.keys */
-    bool own_key;
-    json_members m;
+    uint32_t count = frame_u32(p + 4);
+    member_list m;
+    m.hash = plain_shape->hash;
     r->at = p + 8;
-    for (; i < count && i < MAX_COLLECTED; i++) {
-        m.values[i].u.value = take_member(r, names, &m.keys[i], &own_key);
-        own_keys |= (uint64_t)own_key << i;
-        hash = shape_hash(ctx->rt, hash, m.keys[i], JS_PROP_C_W_E);
+    for (m.count = 0; m.count < min_uint32(count, MAX_COLLECTED); m.count++) {
+        uint32_t length = frame_u32(r->at + 4);
+        JSAtom key = m.keys[m.count] = take_name(ctx, r->at);
+        m.values[m.count].u.value = take_value(r, r->at + 8 + length);
+        m.hash = shape_hash(ctx->rt, m.hash, key, JS_PROP_C_W_E);
     }
-    m.count = i;
-    m.hash = hash;
-    JSValue object = collected_object(ctx, prototype, &m);
-    for (; own_keys != 0; own_keys &= own_keys - 1) JS_FreeAtom(ctx, m.keys[ctz64(own_keys)]);
-    for (JSAtom key; i < count; i++) {
-        JSValue value = take_member(r, names, &key, &own_key);
-        JS_DefinePropertyValue(ctx, object, key, value, JS_PROP_C_W_E);
-        if (own_key) JS_FreeAtom(ctx, key);
+    JSObject *made = make_object_of(ctx, &m);
+    JSValue object = made != NULL ? JS_MKPTR(JS_TAG_OBJECT, made) : make_plain_object(ctx->rt);
+    for (uint32_t i = 0; i < m.count; i++) {
+        if (made == NULL) JS_DefinePropertyValue(ctx, object, m.keys[i], m.values[i].u.value, JS_PROP_C_W_E);
+        JS_FreeAtom(ctx, m.keys[i]);
     }
-    set_mark(JS_VALUE_GET_OBJ(object), (frame_mark){frame_u32(p), frame_number, names});
-    r->names = names; /* for the next element of an array */
+    take_members(r, JS_VALUE_GET_OBJ(object), NULL, count - m.count);
+    set_mark(JS_VALUE_GET_OBJ(object), (frame_mark){frame_u32(p), frame_number, NULL});
     return object;
+}
+
+/* take_object follows the cached shapes as far as they lead, and only then creates the object. */
+static no_inline JSValue take_object(frame_reader *r, const uint8_t *p) {
+    r = COVER(r);
+    JSObject *names = r->names;
+    if (names == NULL) return take_whole_object(r, p);
+    uint64_t header = json_load(p);
+    uint32_t count = (uint32_t)(header >> 32), room = min_uint32(count, MAX_CACHED_PROPERTIES) + JS_PROP_INITIAL_SIZE, i = 0;
+    JSProperty *properties = heap_malloc(room * sizeof(JSProperty));
+    JSShape *shape = js_dup_shape(plain_shape);
+    for (r->at = p += 8; i < count; p = r->at) {
+        uint64_t head = json_load(p);
+        frame_member *member = COVER(&frame_members[(uint32_t)head]);
+        JSShape *next = next_shape(shape, member->key, JS_PROP_C_W_E);
+        if (next == NULL) break;
+        JS_REF_COUNT(shape)--; /* the cache has another, until a nested object evicts it */
+        shape = js_dup_shape(next);
+        r->names = member->within;
+        properties[i++].u.value = take_value(r, p + 8 + (uint32_t)(head >> 32));
+    }
+    if (unlikely((uint32_t)shape->prop_size > room)) properties = heap_realloc(properties, shape->prop_size * sizeof(JSProperty));
+    JSObject *object = make_object(r->ctx->rt, shape, JS_CLASS_OBJECT, properties);
+    if (i < count) take_members(r, object, names, count - i);
+    set_mark(object, (frame_mark){(uint32_t)header, frame_number, names});
+    r->names = names; /* for the next element of an array */
+    return JS_MKPTR(JS_TAG_OBJECT, object);
 }
 
 JSValue frame_read(JSContext *ctx, const uint8_t *frame) {
     frame_reader r = {.ctx = ctx, .names = root_names};
     frame_number++;
+    js_trigger_gc(ctx->rt, 0);
     JSValue object = frame == NULL ? JS_NewObject(ctx) : take_object(&r, frame + 1);
     root_origin = origin_of(object);
     return object;

@@ -3,6 +3,7 @@
  *
  * The functions take the position in the output and return the next one, or NULL after an exception. */
 
+static uint8_t *put_container(json_writer *w, uint8_t *at, JSObject *object, uint32_t origin, bool is_copy);
 static uint8_t *put_other(json_writer *w, uint8_t *at, JSValueConst value);
 
 /* The prototypes of objects and of arrays, or NULL if they may have toJSON. They are valid until JavaScript runs. */
@@ -20,8 +21,8 @@ static force_inline void frame_store32(uint8_t *at, uint32_t n) { memcpy(at, &n,
 /* put_tagged writes a tag and a word, of which size bytes count. */
 static force_inline uint8_t *put_tagged(json_writer *w, uint8_t *at, uint8_t tag, uint64_t word, size_t size) {
     if ((at = reserve(w, at, 0)) == NULL) return NULL;
+    json_store(at + 1, word); /* its bounds check covers the tag */
     *at = tag;
-    json_store(at + 1, word);
     return at + 1 + size;
 }
 
@@ -50,8 +51,8 @@ static force_inline uint8_t *put_text(json_writer *w, uint8_t *at, uint32_t pref
         bits |= json_load(from + i);
         json_store(at + 4 + i, json_load(from + i));
     }
-    uint64_t last = json_load(from + i) & (((uint64_t)1 << 8 * (length - i)) - 1);
-    if ((bits | last) & FRAME_NOT_ASCII) return put_characters(w, at, s);
+    uint64_t last = first_bytes(json_load(from + i), length - i);
+    if ((bits | last) & EACH_BYTE(0x80)) return put_characters(w, at, s);
     json_store(at + 4 + i, last);
     frame_store32(at, length);
     return at + 4 + length;
@@ -77,37 +78,47 @@ static no_inline uint8_t *put_double(json_writer *w, uint8_t *at, double value) 
 static force_inline uint8_t *put_value(json_writer *w, uint8_t *at, JSValueConst value) {
     if (JS_VALUE_GET_TAG(value) == JS_TAG_INT) return put_tagged(w, at, FRAME_INTEGER, (uint64_t)(int64_t)JS_VALUE_GET_INT(value), 8);
     if (JS_TAG_IS_FLOAT64(JS_VALUE_GET_TAG(value))) return put_double(w, at, JS_VALUE_GET_FLOAT64(value));
-    return put_other(w, at, value);
+    return JS_IsObject(value) ? put_container(w, at, JS_VALUE_GET_OBJ(value), 0, false) : put_other(w, at, value);
 }
 
 static force_inline bool is_function(JSContext *ctx, JSValueConst value) {
     return JS_IsObject(value) && JS_VALUE_GET_OBJ(value)->class_id > JS_CLASS_ARRAY && JS_IsFunction(ctx, value);
 }
 
+static no_inline uint8_t *put_name(json_writer *w, uint8_t *at, JSAtom key) {
+    if (__JS_AtomIsTaggedInt(key)) return put_converted(w, at, 0, 4, JS_AtomToString(w->ctx, key));
+    return put_text(w, at, 0, 4, w->ctx->rt->atom_array[key]);
+}
+
 static force_inline uint8_t *put_object(json_writer *w, uint8_t *at, JSObject *object, uint32_t origin) {
     if ((at = put_tagged(w, at, FRAME_OBJECT, origin, 8)) == NULL) return NULL;
     size_t count_at = (size_t)(at - 4 - w->start);
     uint32_t count = 0;
-    for (int i = 0; i < object->shape->prop_count; i++) {
-        JSShapeProperty property = get_shape_prop(object->shape)[i];
+    for (int i = 0;; i++) {
+        object = COVER(object), w = COVER(w);
+        JSShape *shape = COVER(object->shape);
+        if (i >= shape->prop_count) break;
+        JSShapeProperty property = *COVER(&get_shape_prop(shape)[i]);
         JSValue value = object->prop[i].u.value;
         if ((property.flags & (JS_PROP_ENUMERABLE | JS_PROP_TMASK)) != JS_PROP_ENUMERABLE || property.atom == JS_ATOM_NULL) continue;
         if (is_omitted(value) || is_function(w->ctx, value)) { /* the broker does not see this way to remove a member */
             if (frame_check_member(w->ctx, object, property.atom) < 0) return NULL;
             continue;
         }
-        if (unlikely(__JS_AtomIsTaggedInt(property.atom))) {
-            at = put_converted(w, at, 0, 4, JS_AtomToString(w->ctx, property.atom));
-        } else {
-            JSString *key = w->ctx->rt->atom_array[property.atom];
-            if (key->atom_type != JS_ATOM_TYPE_STRING) continue;
-            at = put_text(w, at, 0, 4, key);
+        auto known = COVER(&frame_ids[property.atom % countof(frame_ids)]);
+        if (likely(known->key == property.atom)) {
+            if ((at = reserve(w, at, 0)) == NULL) return NULL;
+            json_store(at, known->id); /* and an empty name */
+            at += 8;
+        } else if (JS_AtomGetKind(w->ctx, property.atom) != JS_ATOM_KIND_STRING) {
+            continue;
+        } else if ((at = put_name(w, at, property.atom)) == NULL) {
+            return NULL;
         }
-        if (at == NULL || (at = put_value(w, at, value)) == NULL) return NULL;
+        if ((at = put_value(w, at, value)) == NULL) return NULL;
         count++;
     }
     frame_store32(w->start + count_at, count);
-    if (origin != 0) retain_shape(w->ctx->rt, object->shape); /* with the members that the script has added */
     return at;
 }
 
@@ -133,19 +144,6 @@ static force_inline uint8_t *put_array(json_writer *w, uint8_t *at, JSObject *ar
     return at;
 }
 
-/* put_plain writes an object or an array whose members it can read directly. */
-static no_inline uint8_t *put_plain(json_writer *w, uint8_t *at, JSValueConst value, uint32_t origin) {
-    JSObject *object = JS_VALUE_GET_OBJ(value);
-    if (w->depth == FRAME_MAX_DEPTH)
-        return JS_ThrowRangeError(w->ctx, "the value is circular, or nested more than %d levels deep", FRAME_MAX_DEPTH), NULL;
-    w->depth++;
-    js_dup(value);
-    at = object->class_id == JS_CLASS_ARRAY ? put_array(w, at, object) : put_object(w, at, object, origin);
-    release_value(w->ctx->rt, value);
-    w->depth--;
-    return at;
-}
-
 /* put_through_json writes the plain copy that JSON.stringify and JSON.parse make of a value. */
 static no_inline uint8_t *put_through_json(json_writer *w, uint8_t *at, JSValueConst value) {
     JSContext *ctx = w->ctx;
@@ -156,7 +154,7 @@ static no_inline uint8_t *put_through_json(json_writer *w, uint8_t *at, JSValueC
     js_dup(value);
     JSValue copy = JS_JSONStringify(ctx, value, JS_UNDEFINED, JS_UNDEFINED);
     if (partial) object->is_exotic = true;
-    release_value(ctx->rt, value);
+    release(value);
     if (JS_IsException(copy)) return NULL;
     find_plain_prototypes(ctx);
     if (!JS_IsUndefined(copy)) {
@@ -167,14 +165,14 @@ static no_inline uint8_t *put_through_json(json_writer *w, uint8_t *at, JSValueC
         JS_FreeCString(ctx, text);
         if (JS_IsException(copy)) return NULL;
     }
-    at = JS_IsObject(copy) ? put_plain(w, at, copy, origin) : put_value(w, at, copy);
+    at = JS_IsObject(copy) ? put_container(w, at, JS_VALUE_GET_OBJ(copy), origin, true) : put_value(w, at, copy);
     JS_FreeValue(ctx, copy);
     return at;
 }
 
 /* is_plain reports whether an object has neither accessors, holes nor toJSON. */
 static force_inline bool is_plain(JSObject *object) {
-    JSShape *shape = object->shape;
+    JSShape *shape = COVER(object->shape);
     if (object->class_id == JS_CLASS_ARRAY) {
         JSValue length = object->prop[0].u.value;
         if (!object->fast_array || JS_VALUE_GET_TAG(length) != JS_TAG_INT || (uint32_t)JS_VALUE_GET_INT(length) != object->u.array.count)
@@ -183,21 +181,32 @@ static force_inline bool is_plain(JSObject *object) {
     }
     bool special = object->class_id != JS_CLASS_OBJECT;
     const JSShapeProperty *properties = get_shape_prop(shape);
-    for (int i = 0; i < shape->prop_count; i++)
-        special |= ((properties[i].flags & JS_PROP_TMASK) != 0) | (properties[i].atom == JS_ATOM_toJSON);
+    for (const JSShapeProperty *p = properties, *end = p + shape->prop_count; p < end; p++)
+        special |= (p->atom == JS_ATOM_toJSON) | ((p->flags & JS_PROP_TMASK) != 0);
     return !special && (shape->proto == plain_prototypes[0] || !may_have_to_json(object));
+}
+
+/* put_container writes an object or an array. A copy from put_through_json counts as plain. */
+static no_inline uint8_t *put_container(json_writer *w, uint8_t *at, JSObject *object, uint32_t origin, bool is_copy) {
+    object = COVER_BLOCK(object), w = COVER(w);
+    if (!is_copy) {
+        if ((origin = object_origin(object)) == 0 && is_partial(object))
+            return refuse(w->ctx, object, JS_ATOM_NULL, "an object of an earlier record (\"%s\") has only its declared fields; "
+                                                        "use the fields by name, or declare it whole in paths"), NULL;
+        if (!is_plain(object)) return put_through_json(w, at, JS_MKPTR(JS_TAG_OBJECT, object));
+    }
+    if (w->depth == FRAME_MAX_DEPTH)
+        return JS_ThrowRangeError(w->ctx, "the value is circular, or nested more than %d levels deep", FRAME_MAX_DEPTH), NULL;
+    w->depth++;
+    JS_REF_COUNT(object)++;
+    at = object->class_id == JS_CLASS_ARRAY ? put_array(w, at, object) : put_object(w, at, object, origin);
+    release(JS_MKPTR(JS_TAG_OBJECT, object));
+    w->depth--;
+    return at;
 }
 
 static no_inline uint8_t *put_other(json_writer *w, uint8_t *at, JSValueConst value) {
     int tag = JS_VALUE_GET_TAG(value);
-    if (tag == JS_TAG_OBJECT) {
-        JSObject *object = JS_VALUE_GET_OBJ(value);
-        uint32_t origin = origin_of(value);
-        if (origin == 0 && is_partial(object))
-            return refuse(w->ctx, object, JS_ATOM_NULL, "an object of an earlier record (\"%s\") has only its declared fields; "
-                                                        "use the fields by name, or declare it whole in paths"), NULL;
-        return is_plain(object) ? put_plain(w, at, value, origin) : put_through_json(w, at, value);
-    }
     if (tag == JS_TAG_STRING) return put_text(w, at, FRAME_STRING, 1, JS_VALUE_GET_STRING(value));
     if (tag == JS_TAG_BOOL) return put_tagged(w, at, JS_VALUE_GET_BOOL(value) ? FRAME_TRUE : FRAME_FALSE, 0, 0);
     if (tag == JS_TAG_STRING_ROPE) return put_converted(w, at, FRAME_STRING, 1, js_dup(value));
@@ -210,7 +219,7 @@ uint8_t *frame_write(JSContext *ctx, JSValueConst object, size_t *length) {
     json_writer w = {.ctx = ctx, .start = js_malloc_rt(ctx->rt, FIRST_CAPACITY)};
     w.end = w.start + FIRST_CAPACITY;
     find_plain_prototypes(ctx);
-    uint8_t *end = put_other(&w, w.start, object);
+    uint8_t *end = put_value(&w, w.start, object);
     if (end != NULL) return *length = (size_t)(end - w.start), w.start;
     js_free(ctx, w.start);
     if (!JS_HasException(ctx)) JS_ThrowRangeError(ctx, "the value is too large");

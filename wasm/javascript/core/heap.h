@@ -1,64 +1,103 @@
 /* The allocator of QuickJS, a part of engine.c: malloc, with lists of recently freed small blocks in front of it.
  * A record frees about as many blocks as the next one needs. */
-#include <malloc.h>
 #include <stdckdint.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "hot.h"
 #include "stop.h"
 
-/* The blocks in list i hold at least i * HEAP_STEP + HEAP_SMALLEST bytes, which are the sizes that malloc uses. */
-enum { HEAP_STEP = 16, HEAP_SMALLEST = 12, HEAP_LISTS = 32, HEAP_MAX_LISTED = 256 };
+/* The blocks of class i have i * HEAP_STEP + HEAP_SMALLEST bytes, which are the sizes that malloc uses. */
+enum { HEAP_STEP = 16, HEAP_SMALLEST = 12, HEAP_LARGE = 32, HEAP_MAX_LISTED = 256 };
 
-/* QuickJS keeps a reference count and other fields in this many bytes before each pointer that it gets. */
-enum { HEAP_HEADER = 8 };
-
-typedef struct heap_block {
-    struct heap_block *next;
-    uint32_t listed; /* the length of the list from this block on */
+/* The header before each pointer. QuickJS keeps a reference count and other fields in it. */
+typedef struct __attribute__((may_alias)) heap_block {
+    uint16_t class; /* HEAP_LARGE for all other sizes */
+    uint16_t collector;
+    struct heap_block *next; /* in place of the reference count */
 } heap_block;
 
-static heap_block *heap_lists[HEAP_LISTS];
+enum { HEAP_HEADER = sizeof(heap_block), HEAP_LEAST = HEAP_SMALLEST - HEAP_HEADER };
+
+typedef struct {
+    heap_block *first;
+    uint32_t length;
+} heap_list;
+
+static heap_list heap_lists[HEAP_LARGE + 1] = {[HEAP_LARGE].length = HEAP_MAX_LISTED}; /* it takes no block */
+
+/* The blocks that can still be taken from malloc before cycles are collected, and those that have been. */
+static int32_t heap_allowance = 1 << 15, heap_blocks;
+
+/* COVER_BLOCK covers a struct on the heap, with its header. */
+#define COVER_BLOCK(p) ((typeof(p))cover_around(p, HEAP_HEADER, sizeof *(p)))
+
+static force_inline size_t heap_class(size_t size) {
+    return size <= (HEAP_LARGE - 1) * HEAP_STEP + HEAP_LEAST ? (size + HEAP_STEP - 1 - HEAP_LEAST) / HEAP_STEP : HEAP_LARGE;
+}
+
+__attribute__((noinline)) static void heap_return(heap_block *b) {
+    heap_blocks--, heap_allowance++;
+    free(b);
+}
 
 /* heap_release returns the listed blocks to malloc, which can then merge them with their neighbors. */
 __attribute__((noinline)) static void heap_release(void) {
-    for (int i = 0; i < HEAP_LISTS; i++) {
-        for (heap_block *b; (b = heap_lists[i]) != NULL; free(b)) heap_lists[i] = b->next;
+    for (heap_list *list = heap_lists; list < heap_lists + HEAP_LARGE; list++->length = 0) {
+        for (heap_block *b; (b = list->first) != NULL; heap_return(b)) list->first = b->next;
     }
 }
 
-/* heap_realloc never returns NULL. A script would catch the exception, and blame a valid record for a full instance. */
-__attribute__((noinline)) static void *heap_realloc(void *p, size_t size) {
-    if (ckd_add(&size, size, HEAP_HEADER)) stop("out of memory");
-    char *block = p == NULL ? NULL : (char *)p - HEAP_HEADER, *resized = realloc(block, size);
+__attribute__((noinline)) static void collect_cycles(JSRuntime *rt) {
+    JS_RunGC(rt);
+    int32_t live = heap_blocks;
+    for (int i = 0; i < HEAP_LARGE; i++) live -= (int32_t)heap_lists[i].length;
+    heap_allowance = live / 2;
+}
+
+/* heap_obtain is realloc. It never returns NULL: a script would catch the exception, and blame a valid record for a full
+ * instance. */
+__attribute__((noinline)) static void *heap_obtain(heap_block *block, size_t size) {
+    size_t class = heap_class(size);
+    if (ckd_add(&size, class == HEAP_LARGE ? size : class * HEAP_STEP + HEAP_LEAST, HEAP_HEADER)) stop("out of memory");
+    heap_block *resized = realloc(block, size);
     if (resized == NULL) {
         heap_release();
         if ((resized = realloc(block, size)) == NULL) stop("out of memory");
     }
-    return resized + HEAP_HEADER;
+    if (block == NULL) heap_blocks++, heap_allowance--;
+    resized->class = (uint16_t)class;
+    return resized + 1;
 }
 
-static inline void *heap_malloc(size_t size) {
-    if (size <= (HEAP_LISTS - 1) * HEAP_STEP + HEAP_SMALLEST - HEAP_HEADER) {
-        heap_block **list = &heap_lists[(size + HEAP_HEADER + HEAP_STEP - 1 - HEAP_SMALLEST) / HEAP_STEP], *b = *list;
-        if (b != NULL) return *list = b->next, (char *)b + HEAP_HEADER;
-    }
-    return heap_realloc(NULL, size);
+static force_inline void *heap_malloc(size_t size) {
+    heap_list *list = COVER(&heap_lists[heap_class(size)]);
+    heap_block *b = list->first;
+    if (b == NULL) return heap_obtain(NULL, size);
+    list->first = b->next;
+    list->length--;
+    return b + 1;
 }
 
-/* QuickJS has checked the product for overflow. */
-static inline void *heap_calloc(size_t count, size_t size) {
-    return memset(heap_malloc(count * size), 0, count * size);
+static force_inline void heap_free(void *p) {
+    heap_block *b = COVER((heap_block *)p - 1);
+    heap_list *list = COVER(&heap_lists[b->class]);
+    if (list->length == HEAP_MAX_LISTED) return heap_return(b);
+    b->next = list->first;
+    list->first = b;
+    list->length++;
 }
 
-static inline void heap_free(void *p) {
-    heap_block *b = (heap_block *)((char *)p - HEAP_HEADER);
-    size_t i = (malloc_usable_size(b) - HEAP_SMALLEST) / HEAP_STEP;
-    if (i >= HEAP_LISTS) return free(b);
-    heap_block *next = heap_lists[i];
-    uint32_t listed = next == NULL ? 0 : next->listed;
-    if (listed == HEAP_MAX_LISTED) return free(b);
-    *b = (heap_block){next, listed + 1};
-    heap_lists[i] = b;
+/* heap_realloc keeps QuickJS's part of the header. */
+static void *heap_realloc(void *p, size_t size) {
+    heap_block *from = COVER((heap_block *)p - 1);
+    size_t class = heap_class(size);
+    if (class == HEAP_LARGE || from->class == HEAP_LARGE) return heap_obtain(from, size);
+    if (class <= from->class) return p;
+    heap_block *to = (heap_block *)heap_malloc(size) - 1;
+    memcpy(to, from, from->class * HEAP_STEP + HEAP_SMALLEST);
+    to->class = (uint16_t)class;
+    heap_free(p);
+    return to + 1;
 }

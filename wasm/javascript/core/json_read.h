@@ -47,9 +47,7 @@ static no_inline JSValue read_string(json_reader *r, const uint8_t *p) {
     uint32_t length = plain_length(p);
     if (p[length] != '"' || length > JS_STRING_LEN_MAX) return read_encoded_string(r, p);
     r->at = p + length + 1;
-    JSString *s = js_alloc_string_rt(r->ctx->rt, (int)(length | 7), false); /* whole words */
-    if (s == NULL) return JS_UNDEFINED;
-    s->len = length;
+    JSString *s = make_string(length);
     uint8_t *to = (uint8_t *)(s + 1);
     if (length > COPIED_BY_WORDS) {
         memcpy(to, p, length);
@@ -69,6 +67,11 @@ typedef struct {
     JSAtom atom;
 } cached_key;
 static cached_key key_cache[1 << KEY_CACHE_BITS];
+
+static force_inline JSAtom retain_atom(JSRuntime *rt, JSAtom atom) {
+    if (!__JS_AtomIsConst(atom)) JS_REF_COUNT(rt->atom_array[atom])++;
+    return atom;
+}
 
 static no_inline JSAtom read_uncached_key(json_reader *r, const uint8_t *p) {
     JSValue name = read_string(r, p);
@@ -92,7 +95,7 @@ static force_inline JSAtom read_key(json_reader *r, const uint8_t *p) {
         *key = (cached_key){first, middle, last, length, atom};
     }
     r->at = p + length + 1;
-    return JS_DupAtom(r->ctx, key->atom);
+    return retain_atom(r->ctx->rt, key->atom);
 }
 
 /* ---- Numbers and literals ------------------------------------------------------------- */
@@ -150,51 +153,7 @@ static force_inline JSValue read_value(json_reader *r, const uint8_t *p) {
 
 /* ---- Objects and arrays --------------------------------------------------------------- */
 
-/* The first members of an object. Any others are added one by one. */
-enum { MAX_COLLECTED = 64 };
-typedef struct {
-    JSProperty values[MAX_COLLECTED];
-    JSAtom keys[MAX_COLLECTED];
-    uint32_t count, hash; /* QuickJS's hash of a shape with these keys */
-} json_members;
-
-/* find_shape returns a new reference to the shape of another object with the same keys, or NULL. */
-static JSShape *find_shape(JSRuntime *rt, JSObject *prototype, const json_members *m) {
-    JSShape *shape = rt->shape_hash[get_shape_hash(m->hash, rt->shape_hash_bits)];
-    for (; shape != NULL; shape = shape->shape_hash_next) {
-        if (shape->hash != m->hash || shape->proto != prototype || (uint32_t)shape->prop_count != m->count) continue;
-        const JSShapeProperty *properties = get_shape_prop(shape);
-        uint32_t i = 0;
-        while (i < m->count && properties[i].atom == m->keys[i] && properties[i].flags == JS_PROP_C_W_E) i++;
-        if (i == m->count) return js_dup_shape(shape);
-    }
-    return NULL;
-}
-
-/* new_shape returns NULL if a key is repeated, or when out of memory. */
-static JSShape *new_shape(JSContext *ctx, JSObject *prototype, const json_members *m) {
-    enum { SPARE = 2 }; /* for the properties that a script adds */
-    JSRuntime *rt = ctx->rt;
-    uint32_t size = m->count + SPARE, mask = UINT32_MAX >> clz32(size - 1) | (JS_PROP_INITIAL_HASH_SIZE - 1);
-    if (2 * (rt->shape_hash_count + 1) > rt->shape_hash_size) resize_shape_hash(rt, rt->shape_hash_bits + 1);
-    JSShape *shape = js_new_shape_nohash(ctx, prototype, (int)mask + 1, (int)size);
-    if (shape == NULL) return json_clear_exception(ctx), NULL;
-    JSShapeProperty *properties = get_shape_prop(shape);
-    for (uint32_t i = 0; i < m->count; i++) {
-        JSAtom key = m->keys[i];
-        uint32_t *bucket = prop_hash_end(shape) - hash_atom(key, mask, shape->prop_hash_seed) - 1;
-        for (uint32_t other = *bucket; other != 0; other = properties[other - 1].hash_next)
-            if (properties[other - 1].atom == key) return js_free_shape(rt, shape), NULL;
-        properties[i] = (JSShapeProperty){.hash_next = *bucket, .flags = JS_PROP_C_W_E, .atom = JS_DupAtom(ctx, key)};
-        *bucket = (uint32_t)++shape->prop_count;
-    }
-    shape->hash = m->hash;
-    shape->is_hashed = true;
-    js_shape_hash_link(rt, shape);
-    return shape;
-}
-
-static no_inline JSValue discard_members(JSContext *ctx, const json_members *m) {
+static no_inline JSValue discard_members(JSContext *ctx, const member_list *m) {
     for (uint32_t i = 0; i < m->count; i++) {
         JS_FreeAtom(ctx, m->keys[i]);
         JS_FreeValue(ctx, m->values[i].u.value);
@@ -203,12 +162,12 @@ static no_inline JSValue discard_members(JSContext *ctx, const json_members *m) 
 }
 
 /* new_object takes the references of the members. */
-static no_inline JSValue new_object(JSContext *ctx, JSObject *prototype, json_members *m) {
-    JSShape *shape = find_shape(ctx->rt, prototype, m);
-    if (shape == NULL) shape = new_shape(ctx, prototype, m);
-    if (shape == NULL) return discard_members(ctx, m);
-    for (uint32_t i = 0; i < m->count; i++) JS_FreeAtom(ctx, m->keys[i]);
-    return read_checked(ctx, JS_NewObjectFromShape(ctx, shape, JS_CLASS_OBJECT, m->values));
+static no_inline JSValue new_object(JSContext *ctx, member_list *m) {
+    JSObject *object = make_object_of(ctx, m);
+    if (object == NULL) return discard_members(ctx, m);
+    for (uint32_t i = 0; i < m->count; i++)
+        if (!__JS_AtomIsConst(m->keys[i])) JS_REF_COUNT(ctx->rt->atom_array[m->keys[i]])--; /* the shape has another */
+    return JS_MKPTR(JS_TAG_OBJECT, object);
 }
 
 /* read_member reads a key, a colon and a value. It returns references only on success. */
@@ -242,13 +201,12 @@ static no_inline JSValue read_more_members(json_reader *r, const uint8_t *p, JSV
 static no_inline JSValue read_object(json_reader *r) {
     JSContext *ctx = r->ctx;
     const uint8_t *p = token_start(r->at + 1);
-    if (*p == '}') return r->at = p + 1, read_checked(ctx, JS_NewObject(ctx));
+    if (*p == '}') return r->at = p + 1, make_plain_object(ctx->rt);
     if (js_check_stack_overflow(ctx->rt, 0)) return JS_UNDEFINED;
 
-    JSObject *prototype = JS_VALUE_GET_OBJ(ctx->class_proto[JS_CLASS_OBJECT]);
-    json_members m;
+    member_list m;
     m.count = 0;
-    m.hash = shape_initial_hash(prototype);
+    m.hash = plain_shape->hash;
     for (;; p++) {
         JSAtom key;
         JSValue value = read_member(r, p, &key);
@@ -260,16 +218,16 @@ static no_inline JSValue read_object(json_reader *r) {
         if (*p != ',' || m.count == MAX_COLLECTED) break;
     }
     r->at = p + 1;
-    JSValue object = new_object(ctx, prototype, &m);
+    JSValue object = new_object(ctx, &m);
     return *p == '}' || JS_IsUndefined(object) ? object : read_more_members(r, p, object);
 }
 
 static no_inline JSValue read_array(json_reader *r) {
     enum { FIRST_CAPACITY = 3 };
     JSContext *ctx = r->ctx;
-    JSValue array = read_checked(ctx, JS_NewArray(ctx));
+    JSValue array = make_array(ctx, NULL, 0);
     const uint8_t *p = token_start(r->at + 1);
-    if (*p == ']' || JS_IsUndefined(array)) return r->at = p + 1, array;
+    if (*p == ']') return r->at = p + 1, array;
 
     JSObject *a = JS_VALUE_GET_OBJ(array);
     for (uint32_t count = 0;; p++) {
@@ -303,6 +261,7 @@ static force_inline JSValue read_container(json_reader *r) {
 JSValue json_read(JSContext *ctx, const char *text, size_t length) {
     const uint8_t *start = (const uint8_t *)text;
     json_reader r = {.ctx = ctx, .end = start + length};
+    js_trigger_gc(ctx->rt, 0);
     JSValue value = read_value(&r, start);
     if (JS_IsUndefined(value) || token_start(r.at) == r.end) return value;
     JS_FreeValue(ctx, value);

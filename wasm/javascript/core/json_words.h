@@ -1,7 +1,7 @@
 /* What json_read.h and json_write.h share, a part of engine.c.
  *
  * Both scan strings eight bytes at a time, because every load has a bounds check and every loop iteration is charged
- * fuel. A load can extend seven bytes past a heap block. That cannot trap: malloc keeps a larger header after the last
+ * fuel. A load can extend fifteen bytes past a heap block. That cannot trap: malloc keeps a larger header after the last
  * block. */
 
 /* Deeper values, and therefore cycles, are left to QuickJS. */

@@ -37,7 +37,7 @@ static const char *settle(JSValue *result) {
     if (JS_IsException(*result)) return exception();
     for (JSContext *of; JS_IsJobPending(runtime);)
         if (JS_ExecutePendingJob(runtime, &of) < 0) return exception();
-    JSPromiseStateEnum state = JS_PromiseState(js, *result);
+    JSPromiseStateEnum state = JS_IsObject(*result) ? JS_PromiseState(js, *result) : JS_PROMISE_NOT_A_PROMISE;
     if (state == JS_PROMISE_REJECTED || unhandled != NULL) {
         JS_Throw(js, JS_PromiseResult(js, state == JS_PROMISE_REJECTED ? *result : unhandled->promise));
         return exception();

@@ -1,5 +1,5 @@
-# Changes to quickjs.c. The tests in sdk/js fail if one of them no longer applies, except for those for heap.h and
-# hot.h.
+# Changes to quickjs.c. The tests in sdk/js fail if one of them no longer applies, except for those that only
+# save time.
 
 # Hash tables get the same seeds in every instance, so that a call takes the same fuel on every broker.
 /return js__random_bytes(buf, len);/c\
@@ -83,25 +83,90 @@ s/ctx->error_stack_trace_limit = js_int32(10);/ctx->error_stack_trace_limit = js
 # An undeclared member of a record cannot be deleted, see frames_partial.h.
 /^int JS_DeleteProperty(.*)$/,/^}/ s/res = delete_property(/res = frame_check_member(ctx, p, prop) < 0 ? -1 : delete_property(/
 
-# Allocate from heap.h instead of QuickJS's arenas. On WASI, QuickJS's own function for the size of a block returns 0.
-s/js_arena_\(calloc\|malloc\|realloc\|free\)(rt, /heap_\1(/
+# Allocate from heap.h instead of QuickJS's arenas, and without its accounts.
+/^void \*js_malloc_rt(.*)$/,/^}/c\
+void *js_malloc_rt(JSRuntime *rt, size_t size) { return size == 0 ? NULL : heap_malloc(size); }
+/^void js_free_rt(.*)$/,/^}/c\
+void js_free_rt(JSRuntime *rt, void *ptr) { if (ptr != NULL) heap_free(ptr); }
+/^void \*js_calloc_rt(.*)$/,/^}/c\
+void *js_calloc_rt(JSRuntime *rt, size_t n, size_t size) { return ckd_mul(&size, n, size) ? NULL : memset(heap_malloc(size), 0, size); }
+/^void \*js_realloc_rt(.*)$/,/^}/ {
+/old_size = 0\|old_size = js_arena/,/^}/c\
+    return heap_realloc(ptr, size);\
+}
+}
 s/js_arena_usable_size(rt, ptr)/0/
+/^static void js_trigger_gc(.*)$/,/^}/c\
+static force_inline void js_trigger_gc(JSRuntime *rt, size_t size) { if (unlikely(heap_allowance < 0)) collect_cycles(rt); }
 
-# Avoid calls on the paths of every record, see hot.h.
-s/^static inline \(JSShapeProperty \*find_own_property1\?(\|__exception int js_poll_interrupts(\|void \*strv(\|uint8_t \*str8(\)/static force_inline \1/
-s/^static \(inline \)\?\(JSShapeProperty \*get_shape_prop(\|uint32_t \(\*prop_hash_end\|shape_hash\)(\|uintptr_t hash_atom(\|JSMallocBlockHeader \*js_rc(\)/static force_inline \2/
-s/^static \(void \(free_property\|js_free_shape\)(.*)\)$/static force_inline \1/
-s/^\(void \*js_malloc_rt\|void \*js_malloc\|void js_free_rt\)(.*)$/__attribute__((flatten)) &/
-/^\(static JSValue JS_CallInternal\|void JS_FreeValue\|static void js_array_finalizer\|static force_inline void free_property\)(.*[^;]$/,/^}/ {
-s/JS_FreeValueRT(/release_value(/
-s/JS_FreeValue(ctx, /release_value(ctx->rt, /
+# Avoid calls and bounds checks on the paths of every record, see hot.h. No script has an interrupt handler.
+/^static inline __exception int js_poll_interrupts(/,/^}/c\
+static force_inline int js_poll_interrupts(JSContext *ctx) { return 0; }
+s/^static \(inline \)\?\(JSShapeProperty \*\(find_own_property1\?\|get_shape_prop\)(\|void \*strv(\|uint8_t \*str8(\|uint16_t \*str16(\|int string_get(\)/static force_inline \2/
+s/^static \(inline \)\?\(uint32_t \(\*prop_hash_end\|shape_hash\)(\|uintptr_t hash_atom(\|JSMallocBlockHeader \*js_rc(\)/static force_inline \2/
+s/^static \(inline \)\?\(JSValue js_\(dup\|number\|float64\|int64\)(\|JSShape \*js_dup_shape(\|bool \(double_is_int32\|js_check_stack_overflow\)(\)/static force_inline \2/
+s/^static \(inline \)\?\(void \(free_property\|js_free_shape\|set_value\|add_gc_object\)(.*)\)$/static force_inline \2/
+s/^\(void \*js_malloc\|void js_free\|static JSString \*js_alloc_string_rt\)(.*)$/__attribute__((flatten)) &/
+/^\(static JSValue JS_CallInternal\|void JS_FreeValue\|static void js_array_finalizer\|static force_inline void \(free_property\|set_value\)\)(.*[^;]$/,/^}/ {
+s/JS_FreeValue\(RT\)\?(\(ctx\|rt\), /release(/
 }
-/^static no_inline __exception int js_\(add\|binary_arith\)_slow(/,/^}/ {
-/^    op1 = sp\[-2\];/i\
-    widen_operands(sp - 2);
+/^void JS_FreeValueRT(.*)$/,/^}/ s/js_free_value_rt(rt, v)/free_within(v, 0)/
+/^static force_inline JSShapeProperty \*find_own_property1\?(/,/^}/ s/sh = p->shape;/p = COVER(p), sh = COVER(p->shape);/
+/^static JSValue JS_NewObjectFromShape(.*,$/,/^}/ {
+s/p = js_malloc(ctx, sizeof(JSObject));/p = heap_malloc(sizeof *p), p = COVER_BLOCK(p);/
+s/p->prop = js_malloc(ctx, /p->prop = heap_malloc(/
 }
-/^static JSValue js_array_iterator_next(.*,$/,/^}/ {
-/^    if (is_typed_array(p->class_id)) {/i\
-    if (p->class_id == JS_CLASS_ARRAY && p->fast_array && it->idx < p->u.array.count && it->kind == JS_ITERATOR_KIND_VALUE)\
-        return *pdone = false, js_dup(p->u.array.u.values[it->idx++]);
+
+# Cached shapes, see shapes.h.
+/^static JSProperty \*add_property(JSContext \*ctx,$/ {
+N
+/)$/ s/add_property/add_uncached_property/
+}
+/^int JS_DefinePropertyValue(.*,$/,/^}/ {
+/^    int ret;/i\
+    JSProperty *added = define_cached(this_obj, prop, flags);\
+    if (added) return added->u.value = val, true;
+}
+
+# Strings, see text.h.
+/^JSValue JS_NewStringLen(.*)$/,/^}/ {
+/Compute string kind and length/i\
+    JSValue ascii = make_ascii(buf, buf_len);\
+    if (!JS_IsUndefined(ascii)) return ascii;
+}
+/^static JSValue js_string_toLowerCase(.*,$/,/^}/ {
+/val = JS_ToStringCheckObject(/i\
+    if (!JS_IsUndefined(val = convert_ascii(this_val, to_lower))) return val;
+}
+/^static int string_indexof(.*)$/,/^}/ {
+/^    for (i = from/i\
+    if (!p1->is_wide_char && !p2->is_wide_char) return find_narrow(p1, p2, from);
+}
+/^\(JSValue JS_ToString\|static JSValue JS_ToStringCheckObject\)(.*)$/,/^}/ {
+/^{/a\
+    if (JS_VALUE_GET_TAG(val) == JS_TAG_STRING) return js_dup(val);
+}
+
+# The methods of ordinary arrays create and fill their results directly, see objects.h.
+/^JSValue JS_NewArray(.*)$/,/^}/c\
+JSValue JS_NewArray(JSContext *ctx) { return js_trigger_gc(ctx->rt, 0), make_array(ctx, NULL, 0); }
+/^static JSValue JS_ArraySpeciesCreate(.*,$/,/^}/ {
+/^    res = js_is_array(/i\
+    if (!JS_IsUndefined(ret = make_array_like(ctx, obj, len_val))) return ret;
+}
+/^int JS_DefinePropertyValueValue(.*,$/,/^}/ {
+/^    JSAtom atom;/i\
+    JSObject *p = object_or_null(this_obj);\
+    if (p && p->class_id == JS_CLASS_ARRAY && p->fast_array && p->extensible && prop == js_int32(p->u.array.count) &&\
+        (flags & JS_PROP_C_W_E) == JS_PROP_C_W_E)\
+        return add_fast_array_element(ctx, p, val, flags);
+}
+/^static int JS_DefinePropertyValueInt64Const(.*,$/,/^}/ {
+/^    JSAtom atom;/i\
+    return JS_DefinePropertyValueInt64(ctx, this_obj, idx, js_dup(val), flags);
+}
+
+# The macros that dispatch instructions are those of engine.c.
+/^static JSValue JS_CallInternal(.*[^;]$/,/^}/ {
+/^#if !DIRECT_DISPATCH/,/^#endif/d
 }
