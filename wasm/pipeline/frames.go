@@ -61,6 +61,9 @@ func (f *framing) reset(plan *members.Plan, hadSchema bool) {
 	f.records = f.records[:0]
 }
 
+// maxFramedBytes is maxCallBytes for frames. The values are read again after the call, and should still be in the CPU's cache.
+const maxFramedBytes = 96 << 10
+
 // frameFrom is decodeCall for a module that declares fields. Both the values and their frames count toward the size of a call.
 func (r *run) frameFrom(a int) (int, error) {
 	f, d := &r.out.framing, &r.out.decoding
@@ -68,7 +71,7 @@ func (r *run) frameFrom(a int) (int, error) {
 	f.reset(r.current.plan, r.current.hasSchemas)
 	d.begin(a)
 	keys, size := r.keyCodec(), 0
-	for i := a; i < len(r.from.records) && size < maxCallBytes; i++ {
+	for i := a; i < len(r.from.records) && size < maxFramedBytes; i++ {
 		rec := &r.from.records[i]
 		var err error
 		if d.codec != nil {

@@ -68,8 +68,10 @@ func (r *run) mayLeave(i int, rec *record.Record, l *Leaving) error {
 	if r.aborted != nil || !r.asks(l) {
 		return r.aborted
 	}
-	r.leaving = *l
-	r.leaving.Record, r.leaving.Source, r.leaving.Last = rec, r.source(i), r.last
+	to := &r.leaving // copying l whole would stall the processor, which has just written its fields
+	to.Topic, to.Partition, to.Intact = l.Topic, l.Partition, l.Intact
+	to.DeadLetter, to.Recalled = l.DeadLetter, l.Recalled
+	to.Record, to.Source, to.Last = rec, r.source(i), r.last
 	return r.noteAbort(r.in.Leave(&r.leaving))
 }
 

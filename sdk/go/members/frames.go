@@ -97,7 +97,9 @@ func (f *Frames) Read(text []byte) ([]byte, error) {
 		return nil, err
 	}
 	frame := f.frames[r.start:len(f.frames):len(f.frames)]
-	f.sources = append(f.sources, source{text: text, frame: frame, from: r.first, to: len(f.places)})
+	f.sources = append(f.sources, source{})
+	s := &f.sources[len(f.sources)-1]
+	s.text, s.frame, s.from, s.to = text, frame, r.first, len(f.places)
 	return frame, nil
 }
 

@@ -65,8 +65,11 @@ func (r *reader) full() bool {
 
 // enter adds the place of a value, and returns its index in places.
 func (r *reader) enter(n *node, key, from int) int {
-	r.places = append(r.places, place{key: int32(key), from: int32(from), node: n.index})
-	return len(r.places) - 1
+	r.places = append(r.places, place{}) // copying a filled one would stall the processor
+	p := len(r.places) - 1
+	at := &r.places[p]
+	at.key, at.from, at.node = int32(key), int32(from), n.index
+	return p
 }
 
 // leave completes a place, and returns to.
