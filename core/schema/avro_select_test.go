@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"regexp"
 	"slices"
@@ -71,7 +72,10 @@ func (r *sampler) sample(depth int) avroSample {
 	case 1:
 		return avroSample{`"int"`, func() []byte { return r.long(r.Int64N(200)) }}
 	case 2:
-		return avroSample{`"double"`, func() []byte { return binary.LittleEndian.AppendUint64(nil, r.Uint64()) }}
+		return avroSample{`"double"`, func() []byte {
+			bits := []uint64{r.Uint64(), math.Float64bits(float64(r.IntN(2000)) / 100), 0, 1 << 63}
+			return binary.LittleEndian.AppendUint64(nil, bits[r.IntN(len(bits))])
+		}}
 	case 3:
 		return avroSample{`{"type":"string","logicalType":"uuid"}`, r.text}
 	case 4:
@@ -82,6 +86,8 @@ func (r *sampler) sample(depth int) avroSample {
 		branch := avroSample{`"string"`, r.text}
 		if kind == 9 {
 			branch = r.record(depth)
+		} else if other := r.sample(3); r.IntN(2) == 0 {
+			branch = other
 		}
 		return avroSample{`["null",` + branch.schema + `]`, func() []byte {
 			if r.IntN(4) == 0 {
@@ -92,20 +98,27 @@ func (r *sampler) sample(depth int) avroSample {
 	case 11:
 		item := r.sample(depth + 1)
 		return avroSample{`{"type":"array","items":` + item.schema + `}`, func() []byte {
+			if r.IntN(6) == 0 {
+				return slices.Concat(r.long(1), item.payload(), r.long(1), item.payload(), r.long(0))
+			}
 			return slices.Concat(r.long(2), item.payload(), item.payload(), r.long(0))
 		}}
 	}
 	return avroSample{`"string"`, r.text}
 }
 
-var jsonScalar = regexp.MustCompile(`:("([^"\\]|\\.)*"|null|-?\d+\b)`)
+var jsonScalar = regexp.MustCompile(`:("([^"\\]|\\.)*"|null|-?\d+(\.\d+)?\b)`)
 
 // edit replaces some values of members.
 func (r *sampler) edit(text []byte) []byte {
 	replacements := []string{`"***"`, `"***"`, `"***"`, `""`, `"` + strings.Repeat("y", 70) + `"`, `"\u0041"`, `"ü"`, `null`, `7`, ` "a"`, `"a`}
+	numbers := []string{"7", "-300", "0", "-0", "2.5", "3.0", "1e2", "07", "1.", "4294967296", "9223372036854775808"}
 	return jsonScalar.ReplaceAllFunc(text, func(old []byte) []byte {
 		if r.IntN(4) > 0 {
 			return old
+		}
+		if old[1] != '"' && r.IntN(3) > 0 {
+			return []byte(":" + numbers[r.IntN(1+r.IntN(len(numbers)))])
 		}
 		return []byte(":" + replacements[r.IntN(1+r.IntN(len(replacements)))])
 	})

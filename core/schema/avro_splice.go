@@ -1,14 +1,17 @@
 package schema
 
 import (
+	"bytes"
 	"encoding/binary"
+	"math"
+	"strconv"
 
 	"github.com/wasmill/wasmill/core/schema/jsondoc"
 )
 
 // avroSplicer is avroWriter for the most common edit, without an index of either text. The JSON must be what avroReader has
-// made, except that strings in records and unions may be replaced with plain ones. The original must be valid, and have no
-// union with twins. After a result of false, the splicer must not be used again.
+// made, except that strings, integers and doubles outside maps may be replaced with plain ones. The original must be valid, and
+// have no union with twins. After a result of false, the splicer must not be used again.
 type avroSplicer struct {
 	*Scratch
 	rendered output // of Scratch.text
@@ -47,23 +50,80 @@ func (s *avroSplicer) value(t *avroType) bool {
 		return s.record(t)
 	case avroString:
 		if made, ok := s.rest.PlainString(); ok {
-			return s.replace(t, made)
+			return s.string(t, made)
 		}
+	case avroInt, avroLong:
+		if made, ok := s.rest.PlainNumber(); ok {
+			return s.integer(t, made)
+		}
+	case avroDouble:
+		if made, ok := s.rest.PlainNumber(); ok {
+			return s.double(made)
+		}
+	case avroArray:
+		from := k.at
+		if count, _ := k.long(); count > 0 && k.in[k.at-1] != 0 { // avroWriter would shorten a padded count
+			return s.elements(t.items, count)
+		}
+		k.at = from
 	default:
 	}
 	return s.unchanged(t)
 }
 
-// replace handles a string.
-func (s *avroSplicer) replace(t *avroType, made []byte) bool {
+// elements handles an array of one block, after its count.
+func (s *avroSplicer) elements(t *avroType, count int64) bool {
+	for before := byte('['); count > 0; count, before = count-1, ',' {
+		if !s.rest.SkipByte(before) || !s.value(t) {
+			return false
+		}
+	}
+	k := &s.original
+	k.at++
+	return k.in[k.at-1] == 0 && s.rest.SkipByte(']')
+}
+
+// cut leaves out the original from an offset to the current one, and returns the output up to there.
+func (s *avroSplicer) cut(from int) []byte {
+	out := append(s.out, s.original.in[s.copied:from]...)
+	s.copied = s.original.at
+	return out
+}
+
+func (s *avroSplicer) integer(t *avroType, made []byte) bool {
+	from := s.original.at
+	old, _ := s.original.long()
+	n, err := strconv.ParseInt(string(made), 10, 64)
+	switch {
+	case err != nil, t.kind == avroInt && int64(int32(n)) != n, bytes.HasPrefix(made, []byte("-0")):
+		return false
+	case n == old:
+		return true
+	}
+	s.out = binary.AppendVarint(s.cut(from), n)
+	return t.fitsLogicalType(n, nil)
+}
+
+func (s *avroSplicer) double(made []byte) bool {
+	from := s.original.at
+	s.original.at += 8
+	old := binary.LittleEndian.Uint64(s.original.in[from:])
+	f, _ := strconv.ParseFloat(string(made), 64) // a plain number is in range
+	if math.Float64bits(f) == old {
+		return true
+	}
+	s.out = binary.LittleEndian.AppendUint64(s.cut(from), math.Float64bits(f))
+	return f != math.Float64frombits(old) // sameFloat decides the sign of a zero
+}
+
+func (s *avroSplicer) string(t *avroType, made []byte) bool {
 	k := &s.original
 	from := k.at
 	n, _ := k.long()
 	if k.at += int(n); string(k.in[k.at-int(n):k.at]) == string(made) {
 		return true
 	}
-	s.out = append(binary.AppendVarint(append(s.out, k.in[s.copied:from]...), int64(len(made))), made...)
-	s.copied = k.at
+	s.out = append(binary.AppendVarint(s.cut(from), int64(len(made))), made...)
 	return t.fitsLogicalType(int64(len(made)), made)
 }
 

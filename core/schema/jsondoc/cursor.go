@@ -34,3 +34,18 @@ func (c *Cursor) PlainString() (content []byte, ok bool) {
 	*c = text[end+1:]
 	return text[1:end], true
 }
+
+// PlainNumber returns the next number and moves behind it, if it is short and has no exponent.
+func (c *Cursor) PlainNumber() (text []byte, ok bool) {
+	const maxLength = 32
+	_, digits, rest := CutInteger(*c)
+	if len(digits) > 0 && len(rest) > 0 && rest[0] == '.' {
+		digits, rest = cutDigits(rest[1:])
+	}
+	length := len(*c) - len(rest)
+	if len(digits) == 0 || length > maxLength || len(rest) == 0 || rest[0]|0x20 == 'e' {
+		return nil, false
+	}
+	text, *c = (*c)[:length], rest
+	return text, true
+}
