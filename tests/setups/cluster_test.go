@@ -18,6 +18,7 @@ import (
 	"github.com/wasmill/wasmill/raftstore/peer/peertest"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
+	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
 // cluster is the brokers that several set-ups share. Each set-up also suffers the kills of the others.
@@ -70,6 +71,10 @@ func startCluster(t *testing.T, size int, o harness.Options) *cluster {
 			return err
 		})
 	}
+	uploads.Go(func() error {
+		_, err := c.client.PutModule(t.Context(), "mirror", wasmtest.Mirror(maxN))
+		return err
+	})
 	if err := uploads.Wait(); err != nil {
 		t.Fatal(err)
 	}

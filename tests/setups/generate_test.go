@@ -92,6 +92,7 @@ func (t table[T]) names() []string { return slices.Sorted(maps.Keys(t)) }
 type generator struct {
 	*rand.Rand
 	*setup
+	stageKinds table[drawStage]
 	readable   []*topic // the topics that a branch may read
 	splitter   *node
 	partitions map[*topic]int32 // after the rounds so far
@@ -138,9 +139,11 @@ const (
 
 // generate adds tiered storage to every third set-up, a lookup table to every fourth, and a change of the format to every
 // fifth.
-func generate(seed uint64) *setup {
+func generate(seed uint64) *setup { return generateWith(stageKinds, seed) }
+
+func generateWith(stages table[drawStage], seed uint64) *setup {
 	s := &setup{seed: seed, name: fmt.Sprint("s", seed), kinds: map[string]bool{}}
-	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), setup: s, partitions: map[*topic]int32{}, clock: firstEventTime}
+	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), setup: s, stageKinds: stages, partitions: map[*topic]int32{}, clock: firstEventTime}
 	_, s.format = pick(g, formats)
 	s.schemas, s.secret = []schema{{name: s.name, card: "card"}}, cardNumber(g)
 	s.source = g.eventTopic(s.name, false)
@@ -304,7 +307,7 @@ func (g *generator) redaction(n *node) []*stage {
 // someStages draws stages with different modules, so that no two outputs of a record are equal.
 func (g *generator) someStages(n *node, count int) (stages []*stage) {
 	for range count {
-		name := pickFitting(g, stageKinds, func(draw drawStage) bool {
+		name := pickFitting(g, g.stageKinds, func(draw drawStage) bool {
 			s := draw(g, n)
 			if s == nil || slices.ContainsFunc(stages, func(other *stage) bool { return other.module == s.module }) {
 				return false

@@ -97,6 +97,16 @@ var reversions = table[reversion]{
 	}},
 }
 
+// generateForReversion draws only the stages with which the seeds of reversions were chosen, so that a new one does not change their
+// set-ups.
+func generateForReversion(seed uint64) *setup {
+	stages := table[drawStage]{}
+	for _, name := range []string{"filter", "hash", "validate", "split", "route", "route to a missing topic", "unique ids"} {
+		stages[name] = stageKinds[name]
+	}
+	return generateWith(stages, seed)
+}
+
 // brokenBinary builds one broker with all reversions, because each build is slow.
 func brokenBinary(t *testing.T) string {
 	changes := []harness.Change{rareSaves, importEnvironment(rareSaves.File)}
@@ -121,7 +131,7 @@ func TestSetupsFindRevertedFixes(t *testing.T) {
 	t.Parallel()
 	binary := brokenBinary(t)
 	seeds := map[bool][]uint64{} // by reversion.flow
-	generators := map[bool]func(uint64) *setup{false: generate, true: generateFlow}
+	generators := map[bool]func(uint64) *setup{false: generateForReversion, true: generateFlow}
 	for _, name := range reversions.names() {
 		fix := reversions[name]
 		seeds[fix.flow] = append(seeds[fix.flow], fix.seed)

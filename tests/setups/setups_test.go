@@ -134,7 +134,7 @@ func TestEveryKind(t *testing.T) {
 			"lookup in a pipeline", "lookup in a view", "lookup in a derivation", "deleted row", "aborted row",
 			"rows in JSON", "rows in Avro", "rows in Protobuf", "encode as Avro", "encode as Protobuf",
 			"view of remote records", "derivation of remote records", "replay of remote records", "aborted records in the tier store",
-			"declared fields in JavaScript",
+			"declared fields in JavaScript", "declared fields in a pipeline", "declared fields in a view", "declared fields in a derivation",
 		},
 	) {
 		if !covered[kind] {

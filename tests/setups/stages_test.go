@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 
 	client "github.com/wasmill/wasmill/sdk/client/go"
@@ -29,7 +30,7 @@ type drawStage func(*generator, *node) *stage
 // stageKinds can appear in any order, and come and go with the versions of a node.
 var stageKinds = table[drawStage]{
 	"filter": filterStage, "hash": hashStage, "validate": validateStage, "split": splitStage, "route": routeStage,
-	"route to a missing topic": misrouteStage, "unique ids": uniqueIDStage,
+	"route to a missing topic": misrouteStage, "unique ids": uniqueIDStage, "declared fields": mirrorStage,
 }
 
 // redactions remove the secret. A node that has one keeps it as the first stage of all its versions.
@@ -68,6 +69,23 @@ func hashStage(g *generator, _ *node) *stage {
 		mac := hmac.New(sha256.New, []byte(key))
 		mac.Write([]byte(m.Event.User))
 		m.Event.User = hex.EncodeToString(mac.Sum(nil))
+		return keep(m)
+	}}
+}
+
+// mirrorStage has a module with typed frames; see wasmtest.Mirror. The undeclared members of a part must move with it.
+func mirrorStage(g *generator, n *node) *stage {
+	return &stage{module: "mirror", config: "{}", onError: g.policy(n), apply: func(_ *trial, m message) ([]message, outcome) {
+		switch e := &m.Event; {
+		case e.N > maxN:
+		case e.N%16 == 0:
+			return nil, rejected
+		default:
+			e.N, e.Parts = maxN+1-e.N, slices.Clone(e.Parts)
+			if last := len(e.Parts) - 1; last > 0 {
+				e.Parts[0], e.Parts[last] = e.Parts[last], e.Parts[0]
+			}
+		}
 		return keep(m)
 	}}
 }
