@@ -138,6 +138,9 @@ func TestUnionBranchesSurviveListEdits(t *testing.T) {
 		"a long list":              {long, masked},
 		"one of two equals":        {"+a/ann -a/ann", "?a/ann"},
 		"filter and mask all":      {"+a/ann -b/bob", "?x/x"},
+		"a neighbor's value":       {"+a/1 -a/2", "?a/2 ?a/4"},
+		"the same with a filter":   {"+a/1 -a/2 +a/9", "?a/2 ?a/3"},
+		"the same for a part":      {"+a/1 -a/2 +b/9", "?a/2 ?a/3 +b/10"},
 		"a new element":            {"-a/ann", "-a/ann ?b/bob"},
 	} {
 		original, _ := events(tt[0])
@@ -159,11 +162,39 @@ func TestUnionBranchesSurviveOtherEdits(t *testing.T) {
 			"\x04\x02\x00\x0a\x04\x02\x0c\x00", `[{"id":2,"n":0}]`, "\x02\x04\x02\x00\x00"},
 		"a removed field": {smaller, "\x02\x02a\x02b", `{"a":"a"}`, ""},
 		"an added field":  {smaller, "\x00\x02a", `{"a":"a","b":"b"}`, "\x02\x02a\x02b"},
+		"new text":        {`["null","bytes","string"]`, "\x00", `"test"`, "\x04\x08test"},
+		"changed bytes":   {`["null","bytes","string"]`, "\x02\x00", `"YQ=="`, "\x02\x02a"},
 		"a new element":   {`{"type":"array","items":` + smaller + `}`, "\x00", `[{"a":"a"}]`, "\x02\x00\x02a\x00"},
 	} {
 		got, err := compiled(t, Avro, tt.schema).Encode(new(Scratch), nil, []byte(tt.text), framed(tt.original))
 		if (err != nil) != (tt.want == "") || err == nil && !bytes.Equal(got, framed(tt.want)) {
 			t.Errorf("%s: %q, %v", name, got, err)
+		}
+	}
+}
+
+func TestErrorsNameTheFieldOfAnOptionalRecord(t *testing.T) {
+	s := compiled(t, Avro, `["null",`+recordOf(`{"name":"a","type":"int"}`)+`]`)
+	if _, err := s.Encode(new(Scratch), nil, []byte(`{"a":"1"}`), framed("\x00")); err == nil || err.Error() != "field a: it is not a valid int" {
+		t.Error(err)
+	}
+}
+
+func TestUnionsTakeTheBranchThatHoldsANumber(t *testing.T) {
+	const all, decimal = `["null","float","double","long"]`, `["null","double",{"type":"bytes","logicalType":"decimal","precision":30,"scale":20}]`
+	const null, float, double = "\x00", "\x02\x00\x00\x00\x00", "\x04\x00\x00\x00\x00\x00\x00\x00\x00"
+	for _, tt := range []struct {
+		union, original, number string
+		branch                  byte
+	}{
+		{all, null, "1.50", 1}, {all, null, "16777217", 2}, {all, null, "0.1234567890123", 2}, {all, null, "0.12345678901234567890", 2},
+		{all, null, "2882429806056571124", 3}, {all, float, "0.1", 1}, {all, float, "0.10000000149011612", 1}, {all, float, "16777217", 2},
+		{all, double, "1.5", 2}, {all, double, "9007199254740993", 3}, {decimal, null, "0.12345678901234567891", 2},
+		{`["null","float","int"]`, null, "0.1234567890123", 1},
+	} {
+		got, err := compiled(t, Avro, tt.union).Encode(new(Scratch), nil, []byte(tt.number), framed(tt.original))
+		if err != nil || got[headerSize] != 2*tt.branch {
+			t.Errorf("%s in %s: %q, %v; want branch %d", tt.number, tt.union, got, err, tt.branch)
 		}
 	}
 }

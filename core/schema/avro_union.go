@@ -54,11 +54,17 @@ func markAmbiguous(all []*avroType) {
 
 // union keeps the original branch if the value still fits it. A record changes its branch only by gaining a field.
 func (w *avroWriter) union(t *avroType, v, old jsondoc.Value) error {
-	if !old.Exists() {
+	var kept int64
+	if old.Exists() {
+		kept, _ = binary.Varint(w.bytesOf(old))
+	}
+	if !old.Exists() || t.roundsNeedlessly(t.branches[kept], v) {
 		return w.newBranch(t, v, -1, typeError("value of any branch of the union"))
 	}
+	if len(t.branches) == 2 && t.branches[kept].kind == avroNull && !v.Is('n') { // the error then names the inner field
+		kept, old = 1-kept, jsondoc.Value{}
+	}
 	start := len(w.out)
-	kept, _ := binary.Varint(w.bytesOf(old))
 	w.out = binary.AppendVarint(w.out, kept)
 	err := w.changed(t.branches[kept], v, old)
 	if err == nil || errors.Is(err, errUnclearBranch) || t.branches[kept].hasFieldsFor(v) {
@@ -85,10 +91,10 @@ func (t *avroType) hasFieldsFor(v jsondoc.Value) bool {
 // newBranch takes the first branch that a value fits, or returns misfit. An edited object must single out its branch:
 // it fits only one, or has all fields of only one.
 func (w *avroWriter) newBranch(t *avroType, v jsondoc.Value, skip int, misfit error) error {
-	start := len(w.out)
+	start, isDefault := len(w.out), w.mode == defaulting || w.mode == creating
 	var fitting, complete [][]byte
 	for i, branch := range t.branches {
-		if i == skip || branch.timeType != "" && v.Is('"') && t.hasString() {
+		if i == skip || !isDefault && (t.reinterprets(branch, v) || t.roundsNeedlessly(branch, v)) {
 			continue
 		}
 		w.out = binary.AppendVarint(w.out[:start], int64(i))
@@ -119,9 +125,10 @@ func (w *avroWriter) newBranch(t *avroType, v jsondoc.Value, skip int, misfit er
 	return errUnclearBranch
 }
 
-// hasString reports whether a union can hold the text of a time as it is.
-func (t *avroType) hasString() bool {
-	return slices.ContainsFunc(t.branches, func(b *avroType) bool { return b.kind == avroString })
+// reinterprets reports whether a branch of union t would read a text as a time or as Base64, although another holds it as it is.
+func (t *avroType) reinterprets(branch *avroType, v jsondoc.Value) bool {
+	return v.Is('"') && (branch.timeType != "" || branch.kind == avroBytes || branch.kind == avroFixed) &&
+		slices.ContainsFunc(t.branches, func(b *avroType) bool { return b.kind == avroString && b.logical != "uuid" })
 }
 
 // traced writes the children of an array or a map whose values contain unions with twins.

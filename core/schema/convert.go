@@ -89,18 +89,6 @@ func (w *avroWriter) convertedUnion(t *avroType, v, old jsondoc.Value) error {
 	return err
 }
 
-// holdsInteger reports whether t is an integer type that is large enough for v.
-func (t *avroType) holdsInteger(v jsondoc.Value) (ok bool) {
-	switch t.kind {
-	case avroInt:
-		_, ok = v.Int(32)
-	case avroLong:
-		_, ok = v.Int(64)
-	default:
-	}
-	return ok
-}
-
 func (f *protoFormat) convert(w *Scratch, dst, text []byte, from format, payload []byte) ([]byte, error) {
 	source, ok := from.(*protoFormat)
 	if !ok {

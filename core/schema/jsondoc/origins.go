@@ -1,6 +1,9 @@
 package jsondoc
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // MaxOrigins bounds the origins of one child. A list of this length may be incomplete.
 const MaxOrigins = 32
@@ -35,8 +38,8 @@ func (v Value) Origins(old Value, class func(Origin) uint64, steps *int) [][]Ori
 	return origins
 }
 
-// tracer matches the values of a list with those of its earlier version. A feature is the hash of a whole value, or of a
-// scalar with its path. A feature is evidence of an origin unless it has become more frequent, as a mask does.
+// tracer matches the values of a list with those of its earlier version. A feature is evidence of an origin unless it has
+// become more frequent, as a mask does.
 type tracer struct {
 	made  []Value
 	old   []Origin
@@ -45,7 +48,10 @@ type tracer struct {
 
 	holders map[uint64][]int // the positions in old that have a feature, ascending
 	uses    map[uint64]int   // how many values of made have it
-	classes []uint64         // of old
+	classes []uint64         // of old; nil until they are needed
+
+	evidence [][]feature // of made
+	wholes   []uint64    // likewise; the hash of each whole value
 }
 
 // suspects are the positions in old that the same evidence points to.
@@ -62,50 +68,38 @@ func mix(hash uint64, text []byte) uint64 {
 	return (hash ^ 0x100) * prime
 }
 
+// feature is the hash of a scalar with its path, or that of a whole value, whose path is 0.
+type feature struct{ hash, path uint64 }
+
 // features returns the feature of the whole value first.
-func (t *tracer) features(v Value) []uint64 {
-	list := []uint64{mix(1, v.Raw())}
+func (t *tracer) features(v Value) []feature {
+	list := []feature{{hash: mix(1, v.Raw())}}
 	var walk func(v Value, path uint64)
 	walk = func(v Value, path uint64) {
 		if *t.steps--; !v.Is('{') && !v.Is('[') {
-			list = append(list, mix(path, v.Raw()))
+			list = append(list, feature{mix(path, v.Raw()), path})
 		}
 		for child := range v.Children {
 			walk(child, mix(path, child.RawKey()))
 		}
 	}
 	walk(v, 2)
-	slices.Sort(list[1:])
+	slices.SortFunc(list[1:], func(a, b feature) int { return cmp.Compare(a.hash, b.hash) })
 	return list[:1+len(slices.Compact(list[1:]))]
 }
 
 func (t *tracer) trace() [][]Origin {
-	of, groups := t.gather()
-	if *t.steps < 0 {
-		return nil
-	}
-	origins := make([][]Origin, len(t.made))
-	inPlace := len(t.made) == len(t.old)
-	for i, s := range of {
-		_, possible := slices.BinarySearch(s.old, i)
-		inPlace = inPlace && (possible || s.blind)
-	}
-	if inPlace {
-		for i := range origins {
-			origins[i] = t.old[i : i+1]
+	edited, lost := t.index()
+	found, inPlace := t.match(func(f feature) bool { return t.uses[f.hash] > len(t.holders[f.hash]) })
+	// A new scalar can equal the old one of a neighbor, as when [1,2] becomes [2,3]. The other paths must confirm such evidence.
+	if !inPlace && lost && len(edited) > 0 {
+		confirmed, _ := t.match(func(f feature) bool { return edited[f.path] })
+		for i, positions := range confirmed {
+			found[i] = t.distinct(slices.Concat(found[i], positions))
 		}
-		return origins
 	}
-	for _, o := range t.old {
-		t.classes = append(t.classes, t.class(o))
-	}
-	found := t.eliminate(of, groups)
-	// A value without evidence may have passed its text on to a neighbor, as when [1,2] becomes [2,3].
-	shifted := len(t.made) == len(t.old) && slices.ContainsFunc(groups, func(s *suspects) bool { return s.blind })
+	origins := make([][]Origin, len(found))
 	for i, positions := range found {
-		if shifted {
-			positions = t.distinct(append([]int{i}, positions...))
-		}
 		for _, at := range positions {
 			origins[i] = append(origins[i], t.old[at])
 		}
@@ -113,26 +107,62 @@ func (t *tracer) trace() [][]Origin {
 	return origins
 }
 
-// gather returns the suspects of each value of made, and the distinct ones.
-func (t *tracer) gather() (of, groups []*suspects) {
-	t.holders, t.uses = map[uint64][]int{}, map[uint64]int{}
+// index finds the features. It returns the paths of those that have become more frequent, and whether a value of old is gone.
+func (t *tracer) index() (edited map[uint64]bool, lost bool) {
+	t.holders, t.uses, edited = map[uint64][]int{}, map[uint64]int{}, map[uint64]bool{}
+	for _, v := range t.made {
+		features := t.features(v)
+		t.evidence, t.wholes = append(t.evidence, features), append(t.wholes, features[0].hash)
+		for _, f := range features {
+			t.uses[f.hash]++
+		}
+	}
 	for i, o := range t.old {
-		for _, f := range t.features(o.Value) {
-			t.holders[f] = append(t.holders[f], i)
+		features := t.features(o.Value)
+		for _, f := range features {
+			t.holders[f.hash] = append(t.holders[f.hash], i)
+		}
+		lost = lost || len(t.holders[features[0].hash]) > t.uses[features[0].hash]
+	}
+	for _, features := range t.evidence {
+		for _, f := range features {
+			if t.uses[f.hash] > len(t.holders[f.hash]) {
+				edited[f.path] = true
+			}
 		}
 	}
-	features := make([][]uint64, len(t.made))
-	for i, v := range t.made {
-		features[i] = t.features(v)
-		for _, f := range features[i] {
-			t.uses[f]++
-		}
+	return edited, lost
+}
+
+// match removes the void features from the evidence, and returns the positions in old that each value of made can come from. It
+// returns nil if the steps run out.
+func (t *tracer) match(void func(feature) bool) (found [][]int, inPlace bool) {
+	of, groups := t.gather(void)
+	if *t.steps < 0 {
+		return nil, false
 	}
+	inPlace = len(t.made) == len(t.old)
+	for i, s := range of {
+		_, possible := slices.BinarySearch(s.old, i)
+		inPlace = inPlace && (possible || s.blind)
+	}
+	if !inPlace {
+		return t.eliminate(of, groups), false
+	}
+	found = make([][]int, len(of))
+	for i := range found {
+		found[i] = []int{i}
+	}
+	return found, true
+}
+
+// gather returns the suspects of each value of made, and the distinct ones.
+func (t *tracer) gather(void func(feature) bool) (of, groups []*suspects) {
 	known := map[uint64]*suspects{}
-	for i := 0; i < len(features) && *t.steps >= 0; i++ {
-		whole := features[i][0]
-		evidence := slices.DeleteFunc(features[i], func(f uint64) bool { return t.uses[f] > len(t.holders[f]) })
-		if len(evidence) > 0 && evidence[0] == whole {
+	for i := 0; i < len(t.made) && *t.steps >= 0; i++ {
+		t.evidence[i] = slices.DeleteFunc(t.evidence[i], void)
+		whole, evidence := t.wholes[i], t.evidence[i]
+		if len(evidence) > 0 && evidence[0].hash == whole {
 			evidence = evidence[:1]
 		}
 		key := ^whole
@@ -140,7 +170,7 @@ func (t *tracer) gather() (of, groups []*suspects) {
 			key = 0
 		}
 		for _, f := range evidence {
-			key = mix(key^f, nil)
+			key = mix(key^f.hash, nil)
 		}
 		if known[key] == nil {
 			known[key] = &suspects{old: t.holders[whole], blind: true}
@@ -155,11 +185,11 @@ func (t *tracer) gather() (of, groups []*suspects) {
 }
 
 // having returns the positions in old that have all the features, or, if there is none, those that have any.
-func (t *tracer) having(features []uint64) (found []int) {
-	rarest := slices.MinFunc(features, func(a, b uint64) int { return len(t.holders[a]) - len(t.holders[b]) })
+func (t *tracer) having(features []feature) (found []int) {
+	rarest := slices.MinFunc(features, func(a, b feature) int { return len(t.holders[a.hash]) - len(t.holders[b.hash]) }).hash
 	*t.steps -= len(t.holders[rarest]) * len(features)
 	for _, at := range t.holders[rarest] {
-		if !slices.ContainsFunc(features, func(f uint64) bool { _, has := slices.BinarySearch(t.holders[f], at); return !has }) {
+		if !slices.ContainsFunc(features, func(f feature) bool { _, has := slices.BinarySearch(t.holders[f.hash], at); return !has }) {
 			found = append(found, at)
 		}
 	}
@@ -167,7 +197,7 @@ func (t *tracer) having(features []uint64) (found []int) {
 		return found
 	}
 	for _, f := range features {
-		found = append(found, t.holders[f]...)
+		found = append(found, t.holders[f.hash]...)
 	}
 	*t.steps -= len(found)
 	slices.Sort(found)
@@ -222,6 +252,9 @@ func (t *tracer) eliminate(of, groups []*suspects) [][]int {
 
 // distinct returns the first position of each class.
 func (t *tracer) distinct(positions []int) (kept []int) {
+	for _, o := range t.old[len(t.classes):] {
+		t.classes = append(t.classes, t.class(o))
+	}
 	for _, at := range positions {
 		if len(kept) < MaxOrigins && !slices.ContainsFunc(kept, func(k int) bool { return t.classes[k] == t.classes[at] }) {
 			kept = append(kept, at)
