@@ -8,7 +8,17 @@ import (
 
 // Prune returns JSON text without the members for which the schema has no field. from is as in Convert. The result is
 // valid until the next call with w.
-func (s *Schema) Prune(w *Scratch, text []byte, from Original) (_ []byte, err error) {
+func (s *Schema) Prune(w *Scratch, text []byte, from Original) ([]byte, error) {
+	objects, err := s.indexFor(w, text, from)
+	if err != nil {
+		return nil, err
+	}
+	w.pruned = appendPruned(slices.Grow(w.pruned[:0], len(text)), w.made.Root(), objects)
+	return w.pruned, nil
+}
+
+// indexFor parses text into w.made, and charges the memory for a copy. It returns what the value can be in the schema.
+func (s *Schema) indexFor(w *Scratch, text []byte, from Original) (_ []object, err error) {
 	var message object
 	if from.Schema != nil {
 		if message, err = from.Schema.messageOf(w.Meter, from.Value); err != nil {
@@ -18,11 +28,7 @@ func (s *Schema) Prune(w *Scratch, text []byte, from Original) (_ []byte, err er
 	if err := index(w.Meter, &w.made, text); err != nil {
 		return nil, err
 	}
-	if err := w.Meter.Charge(len(text)); err != nil {
-		return nil, err
-	}
-	w.pruned = appendPruned(slices.Grow(w.pruned[:0], len(text)), w.made.Root(), s.root(s.counterpart(message)).objects())
-	return w.pruned, nil
+	return s.root(s.counterpart(message)).objects(), w.Meter.Charge(len(text))
 }
 
 // appendPruned keeps the members that any of the objects has. It leaves a value of another type to the encoder.
@@ -36,7 +42,8 @@ func appendPruned(dst []byte, v jsondoc.Value, objects []object) []byte {
 	for child := range v.Children {
 		inner, declared := objects, true
 		if v.Is('{') {
-			inner, declared = fieldIn(objects, child)
+			name, _ := child.Key()
+			inner, declared = fieldIn(objects, name, child)
 		}
 		if !declared {
 			continue
@@ -54,8 +61,7 @@ func appendPruned(dst []byte, v jsondoc.Value, objects []object) []byte {
 
 // fieldIn reports whether one of the objects has a field for a member. If the member is an object or an array, it also
 // returns what those fields can be.
-func fieldIn(objects []object, v jsondoc.Value) (inner []object, declared bool) {
-	name, _ := v.Key()
+func fieldIn(objects []object, name []byte, v jsondoc.Value) (inner []object, declared bool) {
 	add := func(of func() []object) {
 		if declared = true; !v.Is('{') && !v.Is('[') {
 			return

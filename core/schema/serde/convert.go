@@ -76,6 +76,9 @@ func (c convertingCodec) Encode(made, original []byte) (_ []byte, err error) {
 	}
 	value, err := c.encode(func(dst []byte) ([]byte, error) {
 		text, err := renames.Restore(&c.scratch, made)
+		if err == nil && c.Folded != nil {
+			text, err = target.MatchCase(&c.scratch, text, c.Folded, from)
+		}
 		if err == nil {
 			err = guard.Check(&c.scratch, text)
 		}

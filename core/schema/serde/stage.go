@@ -1,6 +1,7 @@
 package serde
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,6 +45,8 @@ type Stage struct {
 	// nil with a Target. With AnyCase, they match in any case, and Paths must be nil.
 	Members []string
 	AnyCase bool
+	// Folded are the names that the module declares in any case. A member that it adds gets the spelling of the schema.
+	Folded []string
 	// Target is the format of the output.
 	Target Target
 	// KeyHash is set if the module searches keys, and replaces those with personal data by a hash.
@@ -238,6 +241,25 @@ func (c *stageCodec) Encode(made, original []byte) ([]byte, error) {
 
 // encodeValue takes the index of original, if it is known, and may return that of the result.
 func (c *stageCodec) encodeValue(made, original []byte, known schema.Index) (value []byte, index schema.Index, err error) {
+	value, index, err = c.encodeAsSpelled(made, original, known)
+	if err == nil || aborts(err) || c.Folded == nil || original == nil {
+		return value, index, err
+	}
+	// Most members come from the input, so matching them first would be wasted.
+	compiled, _, unknown := c.schemaOf(original, "")
+	if unknown != nil {
+		return nil, nil, err
+	}
+	var matched []byte
+	if lack := c.metered(func() {
+		matched, err = compiled.MatchCase(&c.scratch, made, c.Folded, schema.Original{Schema: compiled, Value: original})
+	}); lack != nil || err != nil {
+		return nil, nil, cmp.Or(lack, err)
+	}
+	return c.encodeAsSpelled(matched, original, known)
+}
+
+func (c *stageCodec) encodeAsSpelled(made, original []byte, known schema.Index) (value []byte, index schema.Index, err error) {
 	if !c.follows() && c.Members == nil || original == nil {
 		value, err = c.Session.Encode(made, original)
 		return value, nil, err

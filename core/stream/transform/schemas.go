@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -48,13 +49,27 @@ func (l *Loader) setCodec(ctx context.Context, spec Spec, all steps, index int, 
 		s.OptionalCodec = l.schemas.PlainCodecs(stage)
 		return
 	}
-	if all[index].Is(builtin.Unknown) && stage.Target == (serde.Target{}) {
-		stage.Members, stage.AnyCase = pipeline.DeclaredMembers(metered(ctx), l.Engine, l.Modules, s.Hash), true
+	if all[index].Is(builtin.Unknown) {
+		stage.Folded = l.foldedNames(ctx, s.Hash)
+		if stage.Target == (serde.Target{}) {
+			stage.Members, stage.AnyCase = pipeline.DeclaredMembers(metered(ctx), l.Engine, l.Modules, s.Hash), true
+		}
 	}
 	codecs, topic, usual := l.schemas.Codecs(stage), spec.Topic, spec.Topic+"-value"
 	s.NewCodec = func(ctx context.Context) pipeline.Codec {
 		return codecs(ctx, cmp.Or(requirement(l.Image(), topic).Value, usual))
 	}
+}
+
+// foldedNames returns the names that the module with a SHA-256 declares in any case.
+func (l *Loader) foldedNames(ctx context.Context, hash string) (names []string) {
+	paths, _ := pipeline.DeclaredPaths(metered(ctx), l.Engine, l.Modules, hash)
+	for _, key := range slices.Concat(paths...) {
+		if key.Fold && !slices.Contains(names, key.Name) {
+			names = append(names, key.Name)
+		}
+	}
+	return names
 }
 
 // valueSubject returns the subject that has the versions of a topic's values.
