@@ -260,6 +260,10 @@ func TestMovedNumbersKeepTheirSpelling(t *testing.T) {
 		{`{"a":[[1.50],[2.50,1]]}`, `{"a":[[2.5,1],[1.5]]}`, `{"a":[[2.50,1],[1.50]]}`},
 		{`{"a":[1,9007199254740993]}`, `{"a":[9007199254740992,9007199254740992.0,1]}`, `{"a":[9007199254740992,9007199254740993,1]}`},
 		{`{"a":[1.50],"b":[{"c":2.50}]}`, `{"a":[1.5,2.5],"b":[{"c":2.5,"d":2.5},1.5]}`, `{"a":[1.50,2.5],"b":[{"c":2.50,"d":2.5},1.5]}`},
+		{`{"a":1234.567890123456789012}`, `{"b":1234.567890123457}`, `{"b":1234.567890123456789012}`},
+		{`{"a":{"c":12345678901234567.89}}`, `{"a":[1.2345678901234568e16]}`, `{"a":[12345678901234567.89]}`},
+		{`{"a":0.1000000000000000000001}`, `{"b":0.1}`, `{"b":0.1}`},
+		{`{"a":[1234.567890123456789012,1234.567890123456789013]}`, `{"b":1234.567890123457}`, `{"b":1234.567890123457}`},
 	} {
 		f := mustDeclare(t, `{"paths":["a","b"]}`)
 		if _, err := f.Read([]byte(c.value)); err != nil {
@@ -268,6 +272,20 @@ func TestMovedNumbersKeepTheirSpelling(t *testing.T) {
 		if got, _, err := f.Write(0, f.encode(parse(t, []byte(c.changed))), 1<<20); string(got) != c.want {
 			t.Errorf("%s: got %s, %v; want %s", c.value, got, err, c.want)
 		}
+	}
+}
+
+func TestNumbersOfSchemasCanBeInfinite(t *testing.T) {
+	f, text := mustDeclare(t, `{"paths":["a: number"]}`), []byte(`{"a":"-Infinity"}`)
+	if _, err := f.Read(text); err == nil {
+		t.Error("JSON has a string for a number")
+	}
+	f.NonFinite = true
+	if frame, err := f.Read(text); err != nil || frame[len(frame)-9] != tagFloat || !math.IsInf(numberAt(frame[len(frame)-9:]), -1) {
+		t.Errorf("got %x, %v", frame, err)
+	}
+	if _, err := f.Read([]byte(`{"a":"1"}`)); err == nil {
+		t.Error("another string is a number")
 	}
 }
 

@@ -28,6 +28,10 @@ func (r *reader) dynamic(n *node, key, i, depth int) int {
 	r.places[p].at = int32(tag - r.start)
 	switch at(b, i) {
 	case '"':
+		if r.NonFinite && n.expects == "a number" {
+			i = r.nonFinite(n, i)
+			break
+		}
 		r.frames = append(r.frames, tagString, 0, 0, 0, 0)
 		i = r.content(n, i)
 		le.PutUint32(r.frames[tag+1:], uint32(len(r.frames)-tag-5))
@@ -95,6 +99,17 @@ func (r *reader) dynamicNumber(i int) int {
 	} else {
 		r.frames = le.AppendUint64(append(r.frames, tagFloat), math.Float64bits(v))
 	}
+	return end
+}
+
+// nonFinite appends the number for which the string at i stands.
+func (r *reader) nonFinite(n *node, i int) int {
+	end := value(r.text, i, 0)
+	if end == invalid || !isNonFinite(r.text[i:end]) {
+		return r.mismatch(n, i, "a number")
+	}
+	v, _ := strconv.ParseFloat(string(r.text[i+1:end-1]), 64)
+	r.frames = le.AppendUint64(append(r.frames, tagFloat), math.Float64bits(v))
 	return end
 }
 

@@ -40,6 +40,8 @@ type writer struct {
 	items   []item  // a stack
 	entries []entry // a stack
 	numbers numbers
+
+	fractions map[uint64][]byte // see restoreDigits; nil until it is needed
 }
 
 func (w *writer) reset() {
@@ -53,7 +55,7 @@ func (w *writer) reset() {
 
 func (w *writer) write(made []byte, limit int) (text []byte, same bool, err error) {
 	w.made, w.reads, w.out, w.limit, w.copied, w.err = made, readsPerByte*len(made), w.out[:0], limit, 0, nil
-	w.items, w.entries = w.items[:0], w.entries[:0]
+	w.items, w.entries, w.fractions = w.items[:0], w.entries[:0], nil
 	w.spend(len(w.text))
 	switch root := w.plan.root; {
 	case !w.ok():

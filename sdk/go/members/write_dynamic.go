@@ -246,7 +246,9 @@ func (w *writer) freshNumber(n *node, made int) {
 	case b[0] == tagInt:
 		w.out = strconv.AppendInt(w.out, int64(le.Uint64(b[1:])), 10)
 	default:
+		start := len(w.out)
 		w.float(n, numberAt(b), 64)
+		w.restoreDigits(numberAt(b), start)
 	}
 }
 
