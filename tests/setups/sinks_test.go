@@ -19,6 +19,7 @@ import (
 // sink receives the records of one topic or view. Every seventh request fails after the records have arrived.
 type sink struct {
 	*httptest.Server
+	moves bool // the brokers can move, after which a sink repeats records under new ids
 
 	mu       sync.Mutex
 	requests int
@@ -37,6 +38,10 @@ type delivery struct {
 
 func (d delivery) value() []byte { return append([]byte(d.Value), d.Binary...) }
 
+func (d delivery) sameRecord(other delivery) bool {
+	return d.Partition == other.Partition && d.Offset == other.Offset && d.Key == other.Key && bytes.Equal(d.value(), other.value())
+}
+
 func (s *sink) receive(w http.ResponseWriter, request *http.Request, report func(check, format string, args ...any)) {
 	var body struct{ Records []delivery }
 	if json.NewDecoder(request.Body).Decode(&body) != nil { // the broker was killed
@@ -47,7 +52,9 @@ func (s *sink) receive(w http.ResponseWriter, request *http.Request, report func
 	defer s.mu.Unlock()
 	for _, d := range body.Records {
 		if earlier, repeated := s.arrived[d.ID]; !repeated {
-			s.arrived[d.ID], s.order = d, append(s.order, d)
+			if s.arrived[d.ID] = d; !s.moves || !slices.ContainsFunc(s.order, d.sameRecord) {
+				s.order = append(s.order, d)
+			}
 		} else if asJSON(earlier) != asJSON(d) {
 			report(checkSinks, "one id names %s and %s", asJSON(earlier), asJSON(d))
 		}
@@ -75,7 +82,7 @@ func (r *run) startSinks() {
 }
 
 func (r *run) startEndpoint(t *topic) *sink {
-	s := &sink{arrived: map[string]delivery{}}
+	s := &sink{moves: r.cluster.operated, arrived: map[string]delivery{}}
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		s.receive(w, request, r.reporter("the sink of "+t.name))
 	}))
@@ -181,9 +188,8 @@ func (r *run) checkSink(t, stored *topic) {
 	}
 	for _, k := range want {
 		superseded := stored.superseded(record{message: message{Key: string(k.Key)}, partition: k.Partition, offset: k.Offset})
-		if !superseded && !slices.ContainsFunc(s.order, func(d delivery) bool {
-			return d.Partition == k.Partition && d.Offset == k.Offset && d.Key == string(k.Key) && bytes.Equal(d.value(), k.Value)
-		}) {
+		wanted := delivery{Partition: k.Partition, Offset: k.Offset, Key: string(k.Key), Binary: k.Value}
+		if !superseded && !slices.ContainsFunc(s.order, wanted.sameRecord) {
 			report(checkSinks, "partition %d, offset %d has not arrived: %q", k.Partition, k.Offset, k.Value)
 		}
 	}
