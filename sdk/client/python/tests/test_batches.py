@@ -61,6 +61,22 @@ def test_batches_match_json(client: wasmill.Client, responses: Responses, timest
         assert _batches.decode_fetch(body[:size], "t", {0: 0, 1: 0}) is None
 
 
+def test_lengths_at_varint_boundaries(client: wasmill.Client, responses: Responses) -> None:
+    client.create_topic("t")
+    client.produce("t", ["read as JSON"])
+    fields = [None, *(b"x" * size for size in (0, 1, 63, 64, 127, 128, 8191, 8192))]
+    sent = [(key, value, [("n" * len(key or b""), value)]) for key in fields for value in fields]
+    sent += [(None, None, [(str(n), None) for n in range(count)]) for count in (0, 63, 64)]
+    with client.producer("t") as producer:
+        for key, value, headers in sent:
+            producer.send(value, key=key, headers=dict(headers))
+    consumer = client.consume("t", max_bytes=1)
+    records = [record for page in iter(consumer.poll, []) for record in page]
+    assert [(r.key, r.value, r.headers) for r in records[1:]] == sent
+    assert consumer.position == f"0:{len(records)}"
+    assert {used for _, used in responses} == {True}
+
+
 def test_compressed_batches_are_read_as_json(broker: Broker, client: wasmill.Client, responses: Responses) -> None:
     client.create_topic("t")
     values = [letter * 1000 for letter in "abc"]

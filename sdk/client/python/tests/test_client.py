@@ -111,6 +111,27 @@ def test_interpreter_exit_flushes(broker: Broker, client: wasmill.Client) -> Non
     assert [r.json() for r in client.consume("t")] == [1]
 
 
+@pytest.mark.parametrize("fork", ["os.fork", "ctypes.PyDLL(None).fork"])
+@pytest.mark.parametrize("pending", [0, 1])
+def test_child_process_cannot_send(broker: Broker, client: wasmill.Client, fork: str, pending: int) -> None:
+    program = f"""
+import ctypes, os, wasmill
+producer = wasmill.Client({broker.url!r}).producer("t", linger={FOREVER})
+for _ in range({pending}):
+    producer.send("parent")
+if {fork}() == 0:
+    try:
+        producer.send("child")
+    except RuntimeError:
+        os._exit(0)
+    os._exit(1)
+assert os.wait()[1] == 0
+producer.send("parent")
+"""
+    subprocess.run([sys.executable, "-c", program], check=True)
+    assert [r.text for r in client.consume("t")] == ["parent"] * (pending + 1)
+
+
 def test_cancellation_fails_pending_records(broker: Broker) -> None:
     async def run() -> None:
         async with wasmill.AsyncClient(broker.url) as client:

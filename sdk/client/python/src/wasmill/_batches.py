@@ -15,6 +15,8 @@ _PREFIX = struct.Struct(">qi5xI")  # base offset, length and checksum
 _HEADER = struct.Struct(">H4xqq14xi")  # attributes, base timestamp, max timestamp and record count
 _LENGTH_END = 12
 _CODEC, _LOG_APPEND_TIME, _CONTROL = 0x07, 0x08, 0x20
+_NULL = 0x01  # the length -1 as a varint
+_SHORT = tuple(-1 if byte & 0x81 else byte >> 1 for byte in range(256))  # the length in a one-byte varint, or -1
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
@@ -59,6 +61,7 @@ def _decode_batch(topic: str, batch: _Batch, start: int) -> Iterator[Record]:
     partition, base_offset, data = batch
     attributes, base_time, max_time, count = _HEADER.unpack_from(data)
     at, last_delta, timestamp = _HEADER.size, 0, _time(max_time if attributes & _LOG_APPEND_TIME else base_time)
+    value: bytes | None
     # Short varints are decoded in place, because calls would take half of a consumer's time.
     for _ in range(count):
         while data[at] > 0x7F:  # the length, which the attributes follow
@@ -76,8 +79,18 @@ def _decode_batch(topic: str, batch: _Batch, start: int) -> Iterator[Record]:
         else:
             offset, at = _varint(data, at)
             offset += base_offset
-        key, at = _bytes(data, at)
-        value, at = _bytes(data, at)
+        if (low := data[at]) == _NULL:
+            key, at = None, at + 1
+        elif (size := _SHORT[low]) >= 0:
+            key = data[at + 1 : (at := at + 1 + size)]
+        else:
+            key, at = _bytes(data, at)
+        if (size := _SHORT[low := data[at]]) >= 0:
+            value = data[at + 1 : (at := at + 1 + size)]
+        elif not low & 1 and (high := data[at + 1]) <= 0x7F:
+            value = data[at + 2 : (at := at + 2 + high * 0x40 + (low >> 1) - 0x40)]
+        else:
+            value, at = _bytes(data, at)
         if data[at]:
             headers, at = _headers(data, at)
         else:
@@ -89,12 +102,20 @@ def _decode_batch(topic: str, batch: _Batch, start: int) -> Iterator[Record]:
 
 
 def _headers(data: bytes, at: int) -> tuple[list[tuple[str, bytes | None]], int]:
-    count, at = _varint(data, at)
+    count, at = (count, at + 1) if (count := _SHORT[data[at]]) >= 0 else _varint(data, at)
     headers = []
+    name: bytes | None
+    content: bytes | None
     for _ in range(count):
-        name, at = _bytes(data, at)
-        content, at = _bytes(data, at)
-        headers.append(((name or b"").decode(errors="surrogateescape"), content))
+        if (size := _SHORT[data[at]]) >= 0:
+            name = data[at + 1 : (at := at + 1 + size)]
+        else:
+            name, at = _bytes(data, at)
+        if (size := _SHORT[data[at]]) >= 0:
+            content = data[at + 1 : (at := at + 1 + size)]
+        else:
+            content, at = _bytes(data, at)
+        headers.append(((name or b"").decode("utf-8", "surrogateescape"), content))
     return headers, at
 
 
@@ -113,10 +134,7 @@ def _bytes(data: bytes, at: int) -> tuple[bytes | None, int]:
     low = data[at]
     if low & 1:  # a negative length
         return None, _varint(data, at)[1] if low > 0x7F else at + 1
-    if low <= 0x7F:
-        end = at + 1 + (low >> 1)
-        return data[at + 1 : end], end
-    if (high := data[at + 1]) <= 0x7F:
+    if low > 0x7F and (high := data[at + 1]) <= 0x7F:
         end = at + 2 + (high << 6) + (low >> 1) - 0x40
         return data[at + 2 : end], end
     size, at = _varint(data, at)

@@ -5,7 +5,7 @@ import threading
 from concurrent.futures import Future, InvalidStateError
 from typing import Any
 
-from ._produce import Outcome
+from ._produce import RawOutcome, place
 from ._records import Place
 
 MAX_RECORDS = 10_000  # of a request
@@ -20,10 +20,10 @@ class Chunk:
         self.lines: list[bytes] = []
         self.size = 0  # of the lines
         self.futures: dict[int, Written] = {}  # by the index of the line
-        self.outcomes: list[Outcome] | None = None
+        self.outcomes: list[RawOutcome] | None = None
         self.mutex = threading.RLock()  # orders the completion and the first use of a LazyFuture
 
-    def complete(self, outcomes: list[Outcome]) -> None:
+    def complete(self, outcomes: list[RawOutcome]) -> None:
         """Resolves the futures, and releases the records."""
         with self.mutex:
             futures, self.futures, self.lines, self.outcomes = self.futures, {}, [], outcomes
@@ -31,13 +31,13 @@ class Chunk:
             _resolve(future, outcomes[index])
 
 
-def _resolve(future: Written, outcome: Outcome) -> None:
+def _resolve(future: Written, outcome: RawOutcome) -> None:
     try:
         if isinstance(outcome, Exception):
             future.set_exception(outcome)
             future.exception()  # no warning for those who look at flush alone
         else:
-            future.set_result(outcome)
+            future.set_result(None if outcome is None else place(outcome))
     except InvalidStateError, asyncio.InvalidStateError:  # the caller cancelled the future
         pass
 

@@ -61,7 +61,8 @@ class AsyncConsumer:
     async def poll(self) -> list[Record]:
         """The next records; none if none has come in time, and without `follow` none at the end."""
         while page := await self._next_page():
-            records = list(self._give(page))
+            records = list(page.records)
+            self._next = page.ends()
             if records or self._follow:  # a view or a condition can leave out a whole page
                 return records
         return []
@@ -97,7 +98,7 @@ class AsyncConsumer:
         return not self._follow and next_position(partitions) == self.position
 
     def _give(self, page: Page) -> Iterator[Record]:
-        ends = {p["partition"]: p["next_offset"] for p in page.partitions}
+        ends = page.ends()
         self._next = offsets = ends | page.starts
         for record in page.records:
             offsets[record.partition] = record.offset + 1

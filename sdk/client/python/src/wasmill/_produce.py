@@ -12,10 +12,17 @@ from ._transport import Transport, segment
 Outcome = Place | RecordRejected | WasmillError | None
 """Of a record: where it is written, None if a transform dropped or routed it, or why it is not written."""
 
+RawOutcome = dict[str, int] | RecordRejected | WasmillError | None
+"""An Outcome whose place is still the JSON object of the response. Most callers never read the place."""
+
 # Errors with which a whole request is refused, before any write, because of its size or of single records.
 _SPLITTABLE = ("MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE", "HTTP_413", "INVALID_TIMESTAMP", "INVALID_JSON")
 
 _new_tuple = tuple.__new__  # twice as fast as the constructor of a NamedTuple
+
+
+def place(raw: dict[str, int]) -> Place:
+    return _new_tuple(Place, (raw["partition"], raw["offset"]))
 
 
 class _Request:
@@ -29,7 +36,7 @@ class _Request:
         self._response: dict[str, Any] = {}  # the latest; some of its partitions may have failed
         self._maybe_written = False  # by an attempt that failed
 
-    async def send(self) -> list[Outcome]:
+    async def send(self) -> list[RawOutcome]:
         try:
             await self._transport.retrying(self._attempt)
         except WasmillError as e:
@@ -72,10 +79,10 @@ class _Request:
 
 async def produce(transport: Transport, topic: str, lines: Sequence[bytes]) -> list[Outcome]:
     """Writes encoded records in one request, each once. Raises WasmillError if none is acknowledged."""
-    return await _Request(transport, topic, lines).send()
+    return [place(raw) if isinstance(raw, dict) else raw for raw in await _Request(transport, topic, lines).send()]
 
 
-async def produce_batch(transport: Transport, topic: str, lines: Sequence[bytes]) -> list[Outcome]:
+async def produce_batch(transport: Transport, topic: str, lines: Sequence[bytes]) -> list[RawOutcome]:
     """Writes unrelated records. A refused request is halved until only the offending records fail."""
     request = _Request(transport, topic, lines)
     try:
@@ -91,8 +98,8 @@ def _failures(answer: dict[str, Any]) -> list[WasmillError]:
     return [WasmillError.of(p["error"]) for p in answer["partitions"] if "error" in p]
 
 
-def _outcomes(answer: dict[str, Any]) -> list[Outcome]:
-    outcomes: list[Outcome] = [p and _new_tuple(Place, (p["partition"], p["offset"])) for p in answer["records"]]
+def _outcomes(answer: dict[str, Any]) -> list[RawOutcome]:
+    outcomes: list[RawOutcome] = answer["records"]
     for r in answer.get("rejected", ()):
         outcomes[r["index"]] = RecordRejected(r["message"], r["code"], r.get("module", ""))
     failures = _failures(answer)

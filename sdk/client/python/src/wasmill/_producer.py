@@ -1,6 +1,7 @@
 """Writing records one by one, in batches."""
 
 import asyncio
+import itertools
 from collections import deque
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -9,7 +10,7 @@ from types import TracebackType
 
 from ._chunk import MAX_RECORDS, Chunk
 from ._errors import PartlyFailed, WasmillError, log
-from ._produce import Outcome, produce_batch
+from ._produce import RawOutcome, produce_batch
 from ._records import Place, Value, encode
 from ._transport import Transport
 
@@ -126,7 +127,7 @@ class AsyncProducer:
                 await self._due.wait()
                 timer.cancel()
             self._in_flight = self._next_batch()
-            lines = [line for chunk in self._in_flight for line in chunk.lines]
+            lines = list(itertools.chain.from_iterable(chunk.lines for chunk in self._in_flight))
             self._complete(await produce_batch(self._transport, self._topic, lines))
         self._sender, self._flushing = None, False
         self._due.clear()
@@ -154,7 +155,7 @@ class AsyncProducer:
         self._due.clear()
         return batch
 
-    def _complete(self, outcomes: list[Outcome]) -> None:
+    def _complete(self, outcomes: list[RawOutcome]) -> None:
         """Ends the records in flight."""
         chunks, self._in_flight = self._in_flight, []
         self._bytes -= sum(chunk.size for chunk in chunks)

@@ -33,6 +33,10 @@ class Page(NamedTuple):
         starts = {r["partition"]: r["offset"] for r in reversed(response["records"])}
         return cls(response["partitions"], [decode(topic, r) for r in response["records"]], starts)
 
+    def ends(self) -> dict[int, int]:
+        """By partition: the offset at which the next page starts."""
+        return {p["partition"]: p["next_offset"] for p in self.partitions}
+
 
 def next_position(partitions: list[dict[str, Any]]) -> str:
     return ",".join(f"{p['partition']}:{p['next_offset']}" for p in partitions)

@@ -80,6 +80,8 @@ def _put(members: dict[str, Any], name: str, value: Value) -> dict[str, Any]:
 
 
 def _encode_header(name: str, value: Value) -> dict[str, Any]:
+    if type(name) is str and name.isascii():
+        return {"key": name, "value": value} if type(value) is str else _put({"key": name}, "value", value)
     return _put(_put({}, "key", name.encode(errors="surrogateescape") if isinstance(name, str) else name), "value", value)
 
 

@@ -5,7 +5,9 @@ import atexit
 import contextlib
 import functools
 import inspect
+import mmap
 import os
+import sys
 import threading
 import weakref
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
@@ -30,6 +32,21 @@ from ._transforms import AsyncTransforms
 
 _CLEANUP_TIMEOUT = 1.0  # seconds for an interrupted call to clean up, such as to release queue records
 _CLOSED = "the client is closed or belongs to the parent process; create a new client"
+_MADV_WIPEONFORK = 18  # of Linux; the mmap module does not define it
+
+
+def _flag_cleared_by_fork() -> mmap.mmap | bytearray:
+    """A byte that is 1 in this process and 0 in its children, or always 0 where the system cannot clear it.
+
+    os.register_at_fork would miss a fork by native code, such as that of uWSGI.
+    """
+    if sys.platform == "linux":
+        with contextlib.suppress(OSError):
+            flag = mmap.mmap(-1, 1, mmap.MAP_PRIVATE)
+            flag.madvise(_MADV_WIPEONFORK)
+            flag[0] = 1
+            return flag
+    return bytearray(1)
 
 
 class _Loop:
@@ -41,6 +58,7 @@ class _Loop:
         self._thread.start()
         self._pid = os.getpid()
         self._stopped = False
+        self.surely_running = _flag_cleared_by_fork()  # if its byte is 1, `running` and its system call can be skipped
         self._mutex = threading.Lock()  # orders the submission of work and the stop
 
     @property
@@ -92,6 +110,7 @@ class _Loop:
             if self._stopped:
                 return
             self._stopped = True
+            self.surely_running[0] = 0
         asyncio.run_coroutine_threadsafe(cancel_all(), self.loop).result()
         self.loop.call_soon_threadsafe(self.loop.stop)
         self._thread.join()
@@ -306,10 +325,11 @@ class Producer:
         line = encode(value, key, headers, timestamp, partition)
         while True:
             with self._mutex:
-                if self._closed or not self._loop.running:
-                    raise RuntimeError(_CLOSED)
                 chunk = self._kept
                 index, size = len(chunk.lines), chunk.size + len(line)
+                # The first record of a chunk gets the full check, because an emulator may ignore madvise.
+                if self._closed or not (index and self._loop.surely_running[0] or self._loop.running):
+                    raise RuntimeError(_CLOSED)
                 fits = index == 0 or size <= self._chunk_bytes and index < MAX_RECORDS
                 if fits and not self._producer._lacks_room(size):
                     if index == 0:
