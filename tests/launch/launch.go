@@ -70,7 +70,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	}
 	line, err := bufio.NewReader(out).ReadString('\n')
 	fields := strings.Fields(line) // wasmill ready on URL ...
-	if err != nil || len(fields) < 4 {
+	if err != nil || !strings.HasPrefix(line, "wasmill ready on ") || len(fields) < 4 {
 		return nil, errors.Join(fmt.Errorf("the broker did not start; it said %q", line), cmd.Process.Kill(), cmd.Wait())
 	}
 	b := &Broker{URL: fields[3], cmd: cmd}
