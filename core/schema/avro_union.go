@@ -10,7 +10,10 @@ import (
 )
 
 var errUnclearBranch = errors.New("it fits several branches of a union, and the branch that it had cannot be determined; " +
-	"leave an identifying field unchanged, or change the list and its elements in separate stages")
+	unclearRemedy)
+
+const unclearRemedy = "with declared fields, return the origins of elements; " +
+	"otherwise leave an identifying field unchanged, or change the list and its elements in separate stages"
 
 // hasTwins reports whether two branches of a union can have the same JSON.
 func (t *avroType) hasTwins() bool {
@@ -64,6 +67,26 @@ func (w *avroWriter) union(t *avroType, v, old jsondoc.Value) error {
 	if len(t.branches) == 2 && t.branches[kept].kind == avroNull && !v.Is('n') { // the error then names the inner field
 		kept, old = 1-kept, jsondoc.Value{}
 	}
+	return w.keepBranch(t, kept, v, old)
+}
+
+// moved writes an object that comes from another place of the original, which can have another type.
+func (w *avroWriter) moved(t *avroType, v, from jsondoc.Value) error {
+	had := w.types[from.Index]
+	switch kept := slices.Index(t.branches, had); {
+	case w.mode == converting:
+		return w.value(t, v, from)
+	case kept >= 0:
+		return w.keepBranch(t, int64(kept), v, from)
+	case t.kind == avroUnion:
+		return w.union(t, v, jsondoc.Value{})
+	case t != had:
+		from = jsondoc.Value{}
+	}
+	return w.changed(t, v, from)
+}
+
+func (w *avroWriter) keepBranch(t *avroType, kept int64, v, old jsondoc.Value) error {
 	start := len(w.out)
 	w.out = binary.AppendVarint(w.out, kept)
 	err := w.changed(t.branches[kept], v, old)
@@ -133,7 +156,7 @@ func (t *avroType) reinterprets(branch *avroType, v jsondoc.Value) bool {
 
 // traced writes the children of an array or a map whose values contain unions with twins.
 func (w *avroWriter) traced(t *avroType, v, old jsondoc.Value) error {
-	origins := v.Origins(old, w.branchesOf, &w.steps)
+	origins := w.links.Origins(v, old, w.branchesOf, &w.steps)
 	if w.steps < 0 {
 		return errAmbiguous
 	}
@@ -168,6 +191,10 @@ func (w *avroWriter) fromAny(t *avroType, v jsondoc.Value, origins []jsondoc.Ori
 	}
 	if len(origins) >= jsondoc.MaxOrigins {
 		return errUnclearBranch
+	}
+	if links := w.links; len(origins) > 1 && links.Unassigned(v) { // the links within it presume its position
+		w.links = nil
+		defer func() { w.links = links }()
 	}
 	start := len(w.out)
 	if err := w.value(t, v, origins[0].Value); err != nil {

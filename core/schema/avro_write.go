@@ -40,6 +40,7 @@ type avroWriter struct {
 	mode     writeMode
 	lenient  bool // an object that fits several branches of a union takes the first
 	original []byte
+	links    *jsondoc.Links // nil unless the schema has twins
 	out      []byte
 	steps    int // left; trying the branches of nested unions is exponential
 }
@@ -80,9 +81,14 @@ func (f *avroFormat) create(s *Scratch, dst, text []byte) ([]byte, error) {
 }
 
 // write converts text, which must have been parsed into w.made.
-func (w *avroWriter) write(f *avroFormat, text []byte, old jsondoc.Value) ([]byte, error) {
+func (w *avroWriter) write(f *avroFormat, text []byte, old jsondoc.Value) (_ []byte, err error) {
+	if f.root.ambiguous && old.Exists() {
+		if w.links, err = w.link(); err != nil {
+			return nil, err
+		}
+	}
 	w.steps = 1<<16 + 16*len(text)
-	err := w.value(f.root, w.made.Root(), old)
+	err = w.value(f.root, w.made.Root(), old)
 	return w.out, err
 }
 
@@ -97,6 +103,11 @@ func (w *avroWriter) value(t *avroType, v, old jsondoc.Value) error {
 		w.steps = -1
 		return err
 	}
+	if w.links != nil && t.ambiguous {
+		if from := w.links.Origin(v); from.Exists() && from != old {
+			return w.moved(t, v, from)
+		}
+	}
 	switch {
 	case w.mode == converting && t.kind == avroUnion:
 		return w.convertedUnion(t, v, old)
@@ -109,7 +120,7 @@ func (w *avroWriter) value(t *avroType, v, old jsondoc.Value) error {
 		if old.Exists() && w.types[old.Index].kind != t.kind {
 			old = jsondoc.Value{}
 		}
-	case v.Same(old):
+	case w.links.Same(v, old):
 		w.out = append(w.out, w.bytesOf(old)...)
 		return nil
 	case t.kind == avroUnion:

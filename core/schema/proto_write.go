@@ -52,7 +52,11 @@ func (f *protoFormat) encodeSome(w *Scratch, dst, text []byte, kept *keptFields)
 			others[fd] = m.Get(fd)
 		}
 	}
-	if err := (protoEditor{f.extensions, w.Meter}).updateMessage(m, w.made.Root(), w.old.Root()); err != nil {
+	e := protoEditor{extensions: f.extensions, memory: w.Meter}
+	if err := e.link(w, m); err != nil {
+		return nil, err
+	}
+	if err := e.updateMessage(m, w.made.Root(), w.old.Root()); err != nil {
 		return nil, err
 	}
 	for fd, value := range others {
@@ -91,7 +95,7 @@ func (f *protoFormat) createMessage(w *Scratch, dst, text []byte, message protor
 		return out, nil
 	}
 	m := dynamicpb.NewMessage(message)
-	if err := (protoEditor{f.extensions, w.Meter}).updateMessage(m, w.made.Root(), jsondoc.Value{}); err != nil {
+	if err := (protoEditor{extensions: f.extensions, memory: w.Meter}).updateMessage(m, w.made.Root(), jsondoc.Value{}); err != nil {
 		return nil, err
 	}
 	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, m)
@@ -101,6 +105,8 @@ func (f *protoFormat) createMessage(w *Scratch, dst, text []byte, message protor
 type protoEditor struct {
 	extensions *protoExtensions
 	memory     *workmem.Meter
+	links      *jsondoc.Links                       // nil unless the original has unknown fields
+	originals  map[jsondoc.Value]protoreflect.Value // its nested messages, by their JSON; nil without links
 }
 
 func (e protoEditor) updateMessage(m protoreflect.Message, v, old jsondoc.Value) error {
@@ -123,7 +129,7 @@ func (e protoEditor) updateMessage(m protoreflect.Message, v, old jsondoc.Value)
 			err = errRepeatedField
 		case oneof != nil && set[oneof]:
 			err = errors.New("another field of its oneof is set too")
-		case !member.Same(origin.Value):
+		case !e.links.Same(member, origin.Value):
 			err = e.updateField(m, fd, member, origin.Value)
 		}
 		if err != nil {
@@ -166,7 +172,7 @@ func (e protoEditor) fillList(fd protoreflect.FieldDescriptor, list, was protore
 			return err
 		}
 	}
-	pairs, err := elementPairs(fd, was, v, old)
+	pairs, err := e.elementPairs(fd, was, v, old)
 	if err != nil {
 		return err
 	}
@@ -185,7 +191,7 @@ func (e protoEditor) fillList(fd protoreflect.FieldDescriptor, list, was protore
 }
 
 // elementPairs is v.Pairs for a list. An element gets the unknown fields of another only if it was made from it.
-func elementPairs(
+func (e protoEditor) elementPairs(
 	fd protoreflect.FieldDescriptor, was protoreflect.List, v, old jsondoc.Value,
 ) (iter.Seq2[jsondoc.Value, jsondoc.Origin], error) {
 	classes := map[int]uint64{}
@@ -198,7 +204,7 @@ func elementPairs(
 		return v.Pairs(old), nil
 	}
 	steps := 1<<16 + 16*(len(v.Raw())+len(old.Raw()))
-	origins := v.Origins(old, func(o jsondoc.Origin) uint64 { return classes[o.Position] }, &steps)
+	origins := e.links.Origins(v, old, func(o jsondoc.Origin) uint64 { return classes[o.Position] }, &steps)
 	if steps < 0 || slices.ContainsFunc(origins, func(of []jsondoc.Origin) bool { return len(of) > 1 }) {
 		return nil, errUnclearElement
 	}
@@ -216,38 +222,45 @@ func elementPairs(
 }
 
 var errUnclearElement = errors.New("an element would lose its unknown fields, because its original cannot be determined; " +
-	"leave an identifying field unchanged, or change the list and its elements in separate stages")
+	unclearRemedy)
 
 func (e protoEditor) fillMap(fd protoreflect.FieldDescriptor, entries, was protoreflect.Map, v, old jsondoc.Value) error {
 	if !v.Is('{') {
 		return typeError("map")
 	}
 	for member, origin := range v.Pairs(old) {
-		name, ok := member.Key()
-		key := protoreflect.ValueOfString(string(name))
-		if fd.MapKey().Kind() != protoreflect.StringKind {
-			var doc jsondoc.Doc
-			if ok = doc.Parse(name) == nil; ok {
-				key, ok = protoScalar(fd.MapKey(), doc.Root(), jsondoc.Value{})
-			}
-		}
+		key, ok := mapKeyOf(fd, member)
 		if !ok {
 			return typeError("map with " + fd.MapKey().Kind().String() + " keys")
 		}
-		made, err := e.protoValue(fd.MapValue(), entries.NewValue(), was.Get(key.MapKey()), member, origin.Value)
+		made, err := e.protoValue(fd.MapValue(), entries.NewValue(), was.Get(key), member, origin.Value)
 		if err != nil {
 			return err
 		}
-		entries.Set(key.MapKey(), made)
+		entries.Set(key, made)
 	}
 	return nil
+}
+
+// mapKeyOf returns the key for a member of the JSON of a map.
+func mapKeyOf(fd protoreflect.FieldDescriptor, member jsondoc.Value) (protoreflect.MapKey, bool) {
+	name, ok := member.Key()
+	key := protoreflect.ValueOfString(string(name))
+	if fd.MapKey().Kind() != protoreflect.StringKind {
+		var doc jsondoc.Doc
+		if ok = doc.Parse(name) == nil; ok {
+			key, ok = protoScalar(fd.MapKey(), doc.Root(), jsondoc.Value{})
+		}
+	}
+	return key.MapKey(), ok
 }
 
 // protoValue converts v. empty is a new value of the type. previous is the value that old came from, if that exists.
 func (e protoEditor) protoValue(
 	fd protoreflect.FieldDescriptor, empty, previous protoreflect.Value, v, old jsondoc.Value,
 ) (protoreflect.Value, error) {
-	if v.Same(old) {
+	previous, old = e.originOf(fd, previous, v, old)
+	if e.links.Same(v, old) {
 		return previous, nil
 	}
 	if err := e.memory.Charge(protoElementBytes); err != nil {

@@ -13,7 +13,12 @@ func (s *Schema) Prune(w *Scratch, text []byte, from Original) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	w.pruned = appendPruned(slices.Grow(w.pruned[:0], len(text)), w.made.Root(), objects)
+	p := pruner{kept: w.unpruned[:0]}
+	if f, ok := s.format.(*avroFormat); ok && f.root.ambiguous && w.Tracer != nil {
+		p.all = w.made.Objects()
+	}
+	w.pruned = p.append(slices.Grow(w.pruned[:0], len(text)), w.made.Root(), objects)
+	w.unpruned = p.kept
 	return w.pruned, nil
 }
 
@@ -31,12 +36,29 @@ func (s *Schema) indexFor(w *Scratch, text []byte, from Original) (_ []object, e
 	return s.root(s.counterpart(message)).objects(), w.Meter.Charge(len(text))
 }
 
-// appendPruned keeps the members that any of the objects has. It leaves a value of another type to the encoder.
-func appendPruned(dst []byte, v jsondoc.Value, objects []object) []byte {
+// pruner notes which objects it keeps, unless all is nil.
+type pruner struct {
+	all  []int32 // the nodes that are objects
+	kept []int32 // indexes in all
+}
+
+// keep notes the objects among count nodes from v on.
+func (p *pruner) keep(v jsondoc.Value, count int) {
+	for i, _ := slices.BinarySearch(p.all, v.Index); i < len(p.all) && int(p.all[i]-v.Index) < count; i++ {
+		p.kept = append(p.kept, int32(i))
+	}
+}
+
+// append keeps the members that any of the objects has. It leaves a value of another type to the encoder.
+func (p *pruner) append(dst []byte, v jsondoc.Value, objects []object) []byte {
 	raw := v.Raw()
 	if len(objects) == 0 || !v.Is('{') && !v.Is('[') {
+		if p.all != nil {
+			p.keep(v, v.Count())
+		}
 		return append(dst, raw...)
 	}
+	p.keep(v, 1)
 	dst = append(dst, raw[0])
 	start := len(dst)
 	for child := range v.Children {
@@ -54,7 +76,7 @@ func appendPruned(dst []byte, v jsondoc.Value, objects []object) []byte {
 		if v.Is('{') {
 			dst = append(append(dst, child.RawKey()...), ':')
 		}
-		dst = appendPruned(dst, child, inner)
+		dst = p.append(dst, child, inner)
 	}
 	return append(dst, raw[len(raw)-1])
 }

@@ -83,11 +83,14 @@ type Schema struct {
 type Scratch struct {
 	// Meter is charged for the conversions. It may be nil.
 	Meter *workmem.Meter
+	// Tracer may be nil. Encode and Convert then guess the origins of elements from their text.
+	Tracer jsondoc.Tracer
 
 	made, old jsondoc.Doc
 	text      []byte
 	restored  []byte // see Renames.Encode
 	pruned    []byte
+	unpruned  []int32 // for each object of pruned, its number before; only if Convert needs a Tracer
 	spans     []jsondoc.Span
 	choices   []int32     // for each span, 1 + the branch if it is a union with twins
 	types     []*avroType // for each span, its type or union branch
@@ -102,7 +105,7 @@ type Scratch struct {
 // Size is roughly the memory that w holds.
 func (w *Scratch) Size() int {
 	return cap(w.text) + cap(w.restored) + jsondoc.NodeBytes*(cap(w.made.Nodes)+cap(w.old.Nodes)) + 20*cap(w.spans) + 16*cap(w.fields) +
-		4*(cap(w.located)+cap(w.spliced)) + 8*cap(w.places) + cap(w.part) + cap(w.changed) + cap(w.pruned)
+		4*(cap(w.located)+cap(w.spliced)) + 8*cap(w.places) + cap(w.part) + cap(w.changed) + cap(w.pruned) + 4*cap(w.unpruned)
 }
 
 // Compile parses and validates a schema.

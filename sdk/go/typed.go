@@ -16,7 +16,8 @@ func Each[T any](handle func(fields *T, out *Output)) { Register(Typed(handle)) 
 //
 // A missing or null field is the zero value. As with encoding/json, the output has every boolean, number and string of the struct,
 // also a zero. To leave a field missing or null, use a pointer, omitempty or omitzero. With these options, a change to the zero value
-// removes the field. A pointer set to nil writes null. The tag wasmill takes:
+// removes the field. A pointer set to nil writes null. An Avro null or an unset Protobuf field stays unset while it is zero; use a
+// pointer to write a zero there. The tag wasmill takes:
 //
 //	required         fail a record in which it is missing or null
 //	s, ms, us, ns    the unit of a time.Time that is a number

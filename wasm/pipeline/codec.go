@@ -337,7 +337,10 @@ func (r *run) encode(i int, made *record.Record, routed, whole bool) error {
 	}
 	original, plain := r.from.records[i].Value, r.current.plainOutputs
 	// A stage with plain outputs routes an input that it cannot process, which does not have the format of its results.
-	keepsBytes := !whole && (plain && routed || !plain && !d.converts)
+	// An edit can have the text of its input, if it has exchanged objects that differ only in their encoding.
+	f := &r.out.framing
+	edited := f.takeEdit(made)
+	keepsBytes := !whole && (plain && routed || !plain && !d.converts && edited.made == nil)
 	if keepsBytes && original != nil && bytes.Equal(made.Value, d.records[i-d.first].Value) {
 		if made.Value = original; d.rewrites(&r.out.parses, &r.from, i, i+1) {
 			return d.rewrite(r, made)
@@ -352,8 +355,9 @@ func (r *run) encode(i int, made *record.Record, routed, whole bool) error {
 	if d.passer != nil && len(d.values) == 0 && d.passer.PassesOutput(original) { // an inherited value may lie in d.values
 		return nil
 	}
+	f.encoding = edited
 	value, index, err := d.encodeValue(&r.out.parses, i, made.Value, original, whole)
-	if err != nil {
+	if f.encoding = (edit{}); err != nil {
 		return r.noteAbort(fmt.Errorf("output: %w", err))
 	}
 	if made.Value, err = r.keepEncoded(value); err == nil && !r.last {

@@ -51,6 +51,77 @@ type framing struct {
 	frames  members.Frames
 	first   int             // index in run.from of records[0]
 	records []record.Record // the input of the current call
+
+	// The rest is set only in a stage with a SchemaCodec.
+	codec        SchemaCodec
+	plainOutputs bool
+	original     []byte // the encoded value of the record whose actions are being applied; nil for a timer
+	edits        []edit // of that record
+	taken        int    // of edits
+	encoding     edit   // zero unless the codec is encoding it
+}
+
+// edit is an output whose frame has changed the value.
+type edit struct {
+	made   *record.Record
+	source int // in framing.frames
+	frame  []byte
+}
+
+// SchemaCodec is a Codec whose values can have more than their JSON shows.
+type SchemaCodec interface {
+	// CanBeUnset is members.Schemas.CanBeUnset for an encoded value.
+	CanBeUnset(value []byte, path string) bool
+	// WritesJSON reports whether an output that is made from original is JSON, with or without a schema. original may be nil.
+	WritesJSON(original []byte) bool
+	// SetTracer provides the origins of the values that are encoded until Close.
+	SetTracer(Tracer)
+}
+
+// Tracer describes the value that a Codec is encoding.
+type Tracer interface {
+	// Origins returns the fields of members.Origins, or nil unless the value was made from a frame.
+	Origins() (of []int32, inputs int, _ error)
+}
+
+// open starts a stage. codec may be nil.
+func (f *framing) open(codec Codec, plainOutputs bool) {
+	if f.codec, _ = codec.(SchemaCodec); f.codec != nil {
+		f.codec.SetTracer(f)
+		f.frames.Schemas, f.plainOutputs = f, plainOutputs
+	}
+}
+
+func (f *framing) close() {
+	f.reset(nil, false)
+	clear(f.edits[:cap(f.edits)])
+	f.codec, f.frames.Schemas, f.original, f.edits = nil, nil, nil, f.edits[:0]
+}
+
+func (f *framing) CanBeUnset(path string) bool { return f.codec.CanBeUnset(f.original, path) }
+
+func (f *framing) HoldsNonFinite() bool {
+	if f.plainOutputs {
+		return !f.codec.WritesJSON(nil)
+	}
+	return !f.codec.WritesJSON(f.original)
+}
+
+func (f *framing) Origins() (of []int32, inputs int, _ error) {
+	if f.encoding.made == nil {
+		return nil, 0, nil
+	}
+	origins, err := f.frames.Origins(f.encoding.source, f.encoding.frame, maxValueBytes)
+	return origins.Of, origins.Inputs, err
+}
+
+// takeEdit returns the edit of an output, or a zero one. The outputs of a record must be taken in their order.
+func (f *framing) takeEdit(made *record.Record) (e edit) {
+	if f.taken < len(f.edits) && f.edits[f.taken].made == made {
+		e = f.edits[f.taken]
+		f.taken++
+	}
+	return e
 }
 
 // reset starts a call. plan is nil after the last one.
@@ -96,9 +167,14 @@ func (r *run) unframe(i int, group []abi.Action) bool {
 	f := &r.out.framing
 	if r.call.Timer {
 		f.first = i
-		f.reset(r.current.plan, false) // its outputs stay JSON
-		_, _ = f.frames.Read(nil)      // it does not fail
+		f.reset(r.current.plan, false)
+		_, _ = f.frames.Read(nil) // it does not fail
 		f.records = appendRecord(f.records, &r.from.records[i])
+	}
+	if f.codec != nil {
+		if f.original, f.edits, f.taken = nil, f.edits[:0], 0; !r.call.Timer {
+			f.original = r.from.records[i].Value
+		}
 	}
 	given := &f.records[i-f.first]
 	mayKeep := !slices.ContainsFunc(group, func(a abi.Action) bool { return a.Kind == abi.Keep })
@@ -135,6 +211,9 @@ func (r *run) applyFrame(i int, a *abi.Action) (same bool, err error) {
 	case same:
 		made.Value, a.Frame = r.jsonOf(i), true
 	case a.Frame && err == nil:
+		if f.codec != nil {
+			f.edits = append(f.edits, edit{made, i - f.first, made.Value})
+		}
 		made.Value, err = r.keepEncoded(text)
 	}
 	return same, err

@@ -140,7 +140,8 @@ func (r *run) calls() error {
 		}
 	}
 	if r.call.Framed = r.current.plan != nil; r.call.Framed {
-		defer r.out.framing.reset(nil, false)
+		r.out.framing.open(r.out.decoding.codec, r.current.plainOutputs)
+		defer r.out.framing.close()
 	}
 	if r.current.stateful {
 		return r.statefulCalls()

@@ -57,6 +57,7 @@ func (s *Session) Close() {
 	clear(s.selections)
 	s.forget()
 	s.decoded.release()
+	s.scratch.Tracer = nil
 	*s = Session{known: s.known, renames: s.renames, selections: s.selections, scratch: s.scratch, encoded: s.encoded}
 	sessions.Put(s)
 }

@@ -42,6 +42,8 @@ type source struct {
 type Frames struct {
 	// NonFinite lets the strings "NaN", "Infinity" and "-Infinity" stand for numbers, as in values that had a schema.
 	NonFinite bool
+	// Schemas describes the value of the next Write. It is nil for plain JSON.
+	Schemas Schemas
 
 	plan    *Plan
 	sources []source
@@ -50,6 +52,15 @@ type Frames struct {
 	marks   marks
 	reader  reader
 	writer  writer
+}
+
+// Schemas has what a write needs to know about the schemas of its input and output. It is seldom asked.
+type Schemas interface {
+	// CanBeUnset reports whether the input has a field that is unset if its JSON is missing or null. The path has the declared names,
+	// separated by dots.
+	CanBeUnset(path string) bool
+	// HoldsNonFinite reports whether the output has NaN and infinity as numbers.
+	HoldsNonFinite() bool
 }
 
 // marks tells which fields an object has had.
@@ -108,6 +119,6 @@ func (f *Frames) Read(text []byte) ([]byte, error) {
 func (f *Frames) Write(i int, frame []byte, limit int) (text []byte, same bool, err error) {
 	w := &f.writer
 	w.source = &f.sources[i]
-	w.plan, w.marks, w.nonFinite, w.places = f.plan, &f.marks, f.NonFinite, f.places[w.from:w.to]
+	w.plan, w.marks, w.schemas, w.places = f.plan, &f.marks, f.Schemas, f.places[w.from:w.to]
 	return w.write(frame, limit)
 }

@@ -24,10 +24,11 @@ var (
 // writer copies a text, and replaces the parts that differ in a frame. After an error, its methods do no harm, and its loops end.
 type writer struct {
 	*source
-	plan      *Plan
-	places    []place // of the source
-	marks     *marks
-	nonFinite bool
+	plan    *Plan
+	places  []place // of the source
+	marks   *marks
+	schemas Schemas
+	trace   *trace // nil except in Frames.Origins
 
 	made   []byte // the frame from the module
 	reads  int    // the bytes of made that may still be read
@@ -42,6 +43,7 @@ type writer struct {
 	numbers numbers
 
 	fractions map[uint64][]byte // see restoreDigits; nil until it is needed
+	nonFinite map[string]bool   // the NaNs and infinities of the input; likewise
 }
 
 func (w *writer) reset() {
@@ -55,7 +57,7 @@ func (w *writer) reset() {
 
 func (w *writer) write(made []byte, limit int) (text []byte, same bool, err error) {
 	w.made, w.reads, w.out, w.limit, w.copied, w.err = made, readsPerByte*len(made), w.out[:0], limit, 0, nil
-	w.items, w.entries, w.fractions = w.items[:0], w.entries[:0], nil
+	w.items, w.entries, w.fractions, w.nonFinite = w.items[:0], w.entries[:0], nil, nil
 	w.spend(len(w.text))
 	switch root := w.plan.root; {
 	case !w.ok():
@@ -110,9 +112,13 @@ func (w *writer) take(at, length uint64) []byte {
 
 // copyTo copies the text up to a position.
 func (w *writer) copyTo(to int) {
-	if w.err == nil {
-		w.out, w.copied = append(w.out, w.text[w.copied:to]...), to
+	if w.err != nil {
+		return
 	}
+	if w.trace != nil {
+		w.trace.noteCopy(len(w.out), w.copied, to)
+	}
+	w.out, w.copied = append(w.out, w.text[w.copied:to]...), to
 }
 
 // cut prepares to write another value in place p.
@@ -179,16 +185,34 @@ func (w *writer) float(n *node, v float64, bits int) {
 	if bits == 32 {
 		v = float64(float32(v))
 	}
-	if !w.nonFinite && (math.IsNaN(v) || math.IsInf(v, 0)) {
+	start := len(w.out)
+	w.out = appendFloat(w.out, v, bits)
+	if (math.IsNaN(v) || math.IsInf(v, 0)) && (w.schemas == nil || !w.schemas.HoldsNonFinite() && !w.hasRead(w.out[start:])) {
 		w.fail(n.errorf("JSON cannot hold the number %v", v))
 	}
-	w.out = appendFloat(w.out, v, bits)
+}
+
+// hasRead reports whether the module has got the string of a NaN or an infinity as a number.
+func (w *writer) hasRead(text []byte) bool {
+	if w.nonFinite == nil {
+		w.nonFinite = map[string]bool{}
+		for _, at := range w.places {
+			n, value := w.plan.nodes[at.node], w.text[at.from:at.to]
+			if isNonFinite(value) && (n.kind == kindFloat || n.kind == kindDynamic && w.frame[at.at] == tagFloat) {
+				w.nonFinite[string(value)] = true
+			}
+		}
+	}
+	return w.nonFinite[string(text)]
 }
 
 // json writes JSON text from the module.
 func (w *writer) json(n *node, text []byte) {
 	if space(text, value(text, space(text, 0), 0)) != len(text) || !utf8.Valid(text) {
 		w.fail(n.errorf("it is not valid JSON"))
+	}
+	if w.trace != nil {
+		w.trace.opaque = append(w.trace.opaque, span{at: len(w.out), length: len(text)})
 	}
 	w.out = append(w.out, text...)
 }

@@ -32,7 +32,11 @@ func (w *writer) writeItems(a arrayWriter, n *node, p int32, first int) {
 	for ; same < len(items) && child < end && items[same].from == child; child = w.places[child].next {
 		same++
 	}
+	var returned []item // the items before identify, in a trace
 	if slices.ContainsFunc(items[same:], func(it item) bool { return it.from == isUnknown }) {
+		if w.trace != nil {
+			returned = slices.Clone(items)
+		}
 		a.identify(n, p, items)
 		for ; same < len(items) && child < end && items[same].from == child; child = w.places[child].next {
 			same++
@@ -51,16 +55,23 @@ func (w *writer) writeItems(a arrayWriter, n *node, p int32, first int) {
 		it := items[k]
 		switch {
 		case k < same:
-			a.changeElement(n, it.from, int(it.at))
-			continue
 		case inPlace:
 			w.append(p)
 		default:
 			w.separate()
 		}
-		if it.from < 0 {
+		if returned != nil && returned[k].from == isUnknown {
+			if k < same {
+				w.copyTo(int(w.places[it.from].from))
+			}
+			w.trace.unassigned = append(w.trace.unassigned, len(w.out))
+		}
+		switch {
+		case k < same:
+			a.changeElement(n, it.from, int(it.at))
+		case it.from < 0:
 			a.freshElement(n, int(it.at))
-		} else {
+		default:
 			w.insert(it.from, func() { a.changeElement(n, it.from, int(it.at)) })
 		}
 	}

@@ -68,16 +68,21 @@ func (w *writer) elementsAt(n *node, frame []byte, at int) (from, to int) {
 	return from, to
 }
 
-// isEmpty reports whether a slot is that of a missing value.
+// isEmpty reports whether a slot is that of a missing value. A field that its schema leaves unset is not filled.
 func (w *writer) isEmpty(n *node, made int) bool {
+	if n.fill {
+		return w.schemas != nil && w.isZero(n, made) && w.schemas.CanBeUnset(n.path)
+	}
+	return w.isZero(n, made)
+}
+
+func (w *writer) isZero(n *node, made int) bool {
 	switch {
-	case n.fill:
-		return false
 	case n.optional:
 		return le.Uint64(w.made[made:]) == 0
 	case n.kind == kindObject:
 		for _, f := range n.fields {
-			if !w.isEmpty(f, made+f.offset) {
+			if !w.isZero(f, made+f.offset) {
 				return false
 			}
 		}
