@@ -48,12 +48,11 @@ func (f *Frames) Origins(i int, frame []byte, limit int) (Origins, error) {
 	return origins, nil
 }
 
-// noteCopy logs that a range of the input follows at an offset of the output.
-func (t *trace) noteCopy(at, from, to int) {
-	for n := len(t.copies); n > 0 && t.copies[n-1].at >= at; n-- { // a removal has taken back a comma
-		t.copies = t.copies[:n-1]
+// truncate forgets the copies that begin beyond a shortened output. t may be nil.
+func (t *trace) truncate(length int) {
+	for t != nil && len(t.copies) > 0 && t.copies[len(t.copies)-1].at >= length {
+		t.copies = t.copies[:len(t.copies)-1]
 	}
-	t.copies = append(t.copies, span{at, to - from, from})
 }
 
 func (t *trace) originAt(at int, inputs []int) int32 {

@@ -116,7 +116,7 @@ func (w *writer) copyTo(to int) {
 		return
 	}
 	if w.trace != nil {
-		w.trace.noteCopy(len(w.out), w.copied, to)
+		w.trace.copies = append(w.trace.copies, span{len(w.out), to - w.copied, w.copied})
 	}
 	w.out, w.copied = append(w.out, w.text[w.copied:to]...), to
 }
@@ -148,6 +148,7 @@ func (w *writer) remove(p int32) {
 	w.copied = int(w.places[p].to)
 	if before := bytes.TrimRight(w.out, whiteSpace); before[len(before)-1] == ',' {
 		w.out = before[:len(before)-1]
+		w.trace.truncate(len(w.out))
 	} else if comma := space(w.text, w.copied); w.text[comma] == ',' {
 		w.copied = space(w.text, comma+1)
 	}

@@ -54,6 +54,9 @@ func (w *writer) writeItems(a arrayWriter, n *node, p int32, first int) {
 	for k := 0; k < len(items) && w.ok(); k++ {
 		it := items[k]
 		switch {
+		case k < same && returned == nil:
+			a.changeElement(n, it.from, int(it.at))
+			continue
 		case k < same:
 		case inPlace:
 			w.append(p)

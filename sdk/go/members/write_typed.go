@@ -70,10 +70,11 @@ func (w *writer) elementsAt(n *node, frame []byte, at int) (from, to int) {
 
 // isEmpty reports whether a slot is that of a missing value. A field that its schema leaves unset is not filled.
 func (w *writer) isEmpty(n *node, made int) bool {
-	if n.fill {
-		return w.schemas != nil && w.isZero(n, made) && w.schemas.CanBeUnset(n.path)
-	}
-	return w.isZero(n, made)
+	return (!n.fill || w.schemas != nil) && w.isUnset(n, made) // short enough to be inlined
+}
+
+func (w *writer) isUnset(n *node, made int) bool {
+	return w.isZero(n, made) && (!n.fill || w.schemas.CanBeUnset(n.path))
 }
 
 func (w *writer) isZero(n *node, made int) bool {
