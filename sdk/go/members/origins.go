@@ -38,7 +38,7 @@ func (f *Frames) Origins(i int, frame []byte, limit int) (Origins, error) {
 		return Origins{}, err
 	}
 	if same {
-		t.copies = []span{{length: len(text)}}
+		t.copies = append(t.copies[:0], span{length: len(text)})
 	}
 	inputs, outputs := braces(f.sources[i].text), braces(text)
 	origins := Origins{Of: make([]int32, len(outputs)), Inputs: len(inputs)}
