@@ -24,7 +24,7 @@ func TestBackPressure(t *testing.T) {
 	topic(t, c, "orders", 1)
 	const stalled = 64
 	var conns []func()
-	for range stalled {
+	stall := func() {
 		conn := dial(t, b)
 		write(t, conn, produceHead+"Content-Length: 1000000\r\n\r\nx")
 		conns = append(conns, func() {
@@ -36,13 +36,17 @@ func TestBackPressure(t *testing.T) {
 			}
 		})
 	}
+	for range stalled {
+		stall()
+	}
 	body := batch(t, record.BuilderOptions{}, strings.Repeat("x", 900_000))
 	send := func() answer {
 		return call(t, b, "POST", "/v1/topics/orders/records?partition=0", body, "Content-Type", typeBatches)
 	}
 	ctx := deadline(t)
 	a := send()
-	for a.Status == 200 && ctx.Err() == nil { // until all stalled uploads have arrived
+	for a.Status == 200 && ctx.Err() == nil {
+		stall() // one that arrives during a send can be refused, and then holds no memory
 		a = send()
 	}
 	refusal{code: errcode.Overloaded, says: []string{"4194304 bytes", "Retry-After"}}.expect(t, a)
