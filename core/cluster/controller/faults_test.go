@@ -2,6 +2,7 @@ package controller
 
 import (
 	"bytes"
+	"context"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -24,6 +25,14 @@ var faultsSeed = flag.Uint64("faults-seed", 0, "seed of the faults of TestComman
 type outcomes struct {
 	sync.Map              // true: it is there; false: it had no effect; missing: nobody knows
 	there    atomic.Int64 // of the first kind
+	waiting  sync.Map     // by writer, the context.CancelFunc of its latest proposal
+}
+
+// interrupt ends the proposals under way. One whose broker is cut off after the leader's answer would wait until it is healed.
+func (o *outcomes) interrupt() {
+	for _, cancel := range o.waiting.Range {
+		cancel.(context.CancelFunc)()
+	}
 }
 
 // propose creates topics at random brokers until stop is closed. Each name is proposed once.
@@ -39,7 +48,10 @@ func (o *outcomes) propose(bs *brokers, random *rand.Rand, writer int, stop <-ch
 			continue
 		}
 		name := fmt.Sprintf("w%d-%d", writer, n)
-		_, err := f.Propose(bs.t.Context(), metadata.CreateTopic{Name: name})
+		ctx, cancel := context.WithCancel(bs.t.Context())
+		o.waiting.Store(writer, cancel)
+		_, err := f.Propose(ctx, metadata.CreateTopic{Name: name})
+		cancel()
 		switch {
 		case err == nil:
 			if f.Image().Topic(name) == nil {
@@ -91,6 +103,7 @@ func TestCommandsSurviveFaults(t *testing.T) {
 			bs.start(id)
 		} else {
 			bs.cut(id)
+			told.interrupt()
 			progress()
 			bs.heal(id)
 		}
