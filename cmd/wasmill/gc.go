@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/firstgc"
 )
 
 // How much the heap may grow before Go collects again. What lives of a broker is small, as records pass through buffers
@@ -27,6 +29,7 @@ func tuneGC() {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
+	firstgc.Restore()
 	debug.SetGCPercent(mostGCPercent)
 	afterGC(mostGCPercent)
 }

@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"strings"
 	"testing"
 )
 
@@ -12,6 +13,16 @@ func TestHeapGrowsWithinReason(t *testing.T) {
 		if got := gcPercent(live); got != want {
 			t.Errorf("%d percent with %d MiB that live, want %d", got, live>>20, want)
 		}
+	}
+}
+
+// TestInitializationCollectsNothing fails if package firstgc is initialized too late, or packages allocate too much.
+func TestInitializationCollectsNothing(t *testing.T) {
+	cmd := program(t, "version")
+	cmd.Env = append(cmd.Env, "GOGC=", "GOMEMLIMIT=", "GODEBUG=gctrace=1")
+	out, err := cmd.CombinedOutput()
+	if err != nil || strings.Contains(string(out), "gc 1 @") {
+		t.Errorf("%v; GODEBUG=inittrace=1 shows what each package allocates:\n%s", err, out)
 	}
 }
 

@@ -5,10 +5,12 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // plainName matches the keys that Similar may return. Any other key is probably data, which an error must not quote.
-var plainName = regexp.MustCompile(`^[\pL_$@][\pL\d_$ .-]{0,63}$`)
+// Compiling it allocates 2 MiB, which the start of a process should not pay for.
+var plainName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\pL_$@][\pL\d_$ .-]{0,63}$`) })
 
 // Similar returns the fields that may be meant by a path which values are not known to have, the likeliest first. They have a
 // near spelling, or the same name at another level. If no value can have the path, they include the places to which stages have
@@ -62,7 +64,7 @@ func (t *FieldTree) near(key Key, absent bool) (paths [][]string) {
 	spelling := normalized(key.String())
 	for _, name := range slices.Sorted(maps.Keys(t.members)) {
 		switch m := t.members[name]; {
-		case m == nil || !plainName.MatchString(name):
+		case m == nil || !plainName().MatchString(name):
 		case normalized(name) == spelling || resembles(spelling, normalized(name)), absent && slices.ContainsFunc(m.former, key.Matches):
 			paths = append(paths, []string{name})
 		case absent && m.whole && FindGap(m, []Key{key}) == nil:
@@ -91,7 +93,7 @@ func (s *similarSearch) visit(t *FieldTree, path []string, fields []*FieldTree) 
 		s.compare(path, fields)
 	}
 	for _, key := range slices.Sorted(maps.Keys(t.members)) {
-		if plainName.MatchString(key) {
+		if plainName().MatchString(key) {
 			s.visit(t.members[key], append(slices.Clip(path), key), append(slices.Clip(fields), t.members[key]))
 		}
 	}
