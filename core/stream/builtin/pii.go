@@ -10,7 +10,7 @@ const GeneratedSecret, TestSecret = "__pii", "the secret of dry runs and tests"
 // NeedsSecret reports whether the module with a SHA-256 hashes keys, and lacks its SecretSetting in a configuration. Builds up to
 // release 0.5.0 need none.
 func NeedsSecret(hash string, config []byte) bool {
-	return builds()[hash].keyValues && Describe(Name(hash), config).lacksSecret
+	return buildOf(hash).keyValues && Describe(Name(hash), config).lacksSecret
 }
 
 // WithSecret returns the traits of a stage that NeedsSecret, once it has one.
