@@ -199,14 +199,19 @@ func (n *Network) Elect(t testing.TB, id raft.ServerID, leads func() bool) {
 	})
 }
 
-// Await polls until done, for what Raft does by its timers and tells nobody of.
+// patience bounds a wait that only a hang should exhaust.
+const patience = 10 * time.Minute
+
+// Await polls until done, for what Raft does by its timers and tells nobody of. It fails the test after ten minutes.
 func Await(t testing.TB, what string, done func() bool) {
 	t.Helper()
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	for !done() {
+	for late := time.After(patience); !done(); {
 		select {
 		case <-tick.C:
+		case <-late:
+			t.Fatalf("waited %v in vain: %s", patience, what)
 		case <-t.Context().Done():
 			t.Fatal("never came: " + what)
 		}
