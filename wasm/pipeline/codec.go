@@ -340,6 +340,9 @@ func (r *run) encode(i int, made *record.Record, routed, whole bool) error {
 	// An edit can have the text of its input, if it has exchanged objects that differ only in their encoding.
 	f := &r.out.framing
 	edited := f.takeEdit(made)
+	if edited.made != nil && edited.frames == nil {
+		return nil
+	}
 	keepsBytes := !whole && (plain && routed || !plain && !d.converts && edited.made == nil)
 	if keepsBytes && original != nil && bytes.Equal(made.Value, d.records[i-d.first].Value) {
 		if made.Value = original; d.rewrites(&r.out.parses, &r.from, i, i+1) {

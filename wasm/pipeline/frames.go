@@ -59,12 +59,14 @@ type framing struct {
 	edits        []edit // of that record
 	taken        int    // of edits
 	encoding     edit   // zero unless the codec is encoding it
+	binary       binaryFraming
 }
 
 // edit is an output whose frame has changed the value.
 type edit struct {
 	made   *record.Record
-	source int // in framing.frames
+	frames *members.Frames // nil if the value is already encoded
+	source int             // in frames
 	frame  []byte
 }
 
@@ -89,11 +91,13 @@ func (f *framing) open(codec Codec, plainOutputs bool) {
 	if f.codec, _ = codec.(SchemaCodec); f.codec != nil {
 		f.codec.SetTracer(f)
 		f.frames.Schemas, f.plainOutputs = f, plainOutputs
+		f.binary.codec, _ = codec.(BinaryCodec)
 	}
 }
 
 func (f *framing) close() {
 	f.reset(nil, false)
+	f.binary.close()
 	clear(f.edits[:cap(f.edits)])
 	f.codec, f.frames.Schemas, f.original, f.edits = nil, nil, nil, f.edits[:0]
 }
@@ -111,7 +115,7 @@ func (f *framing) Origins() (of []int32, inputs int, _ error) {
 	if f.encoding.made == nil {
 		return nil, 0, nil
 	}
-	origins, err := f.frames.Origins(f.encoding.source, f.encoding.frame, maxValueBytes)
+	origins, err := f.encoding.frames.Origins(f.encoding.source, f.encoding.frame, maxValueBytes)
 	return origins.Of, origins.Inputs, err
 }
 
@@ -144,15 +148,20 @@ func (r *run) frameFrom(a int) (int, error) {
 	keys, size := r.keyCodec(), 0
 	for i := a; i < len(r.from.records) && size < maxFramedBytes; i++ {
 		rec := &r.from.records[i]
+		var frame []byte
 		var err error
-		if d.codec != nil {
-			if rec, err = r.decodeRecord(i, keys); err != nil {
-				return i - a, r.noteAbort(err)
-			}
+		if f.binary.codec != nil && keys == nil {
+			frame = r.frameBinary(rec)
 		}
-		frame, err := f.frames.Read(rec.Value)
-		if err != nil {
-			return i - a, err
+		if frame == nil {
+			if d.codec != nil {
+				if rec, err = r.decodeRecord(i, keys); err != nil {
+					return i - a, r.noteAbort(err)
+				}
+			}
+			if frame, err = f.frames.Read(rec.Value); err != nil {
+				return i - a, err
+			}
 		}
 		size += abi.DescriptorSize + abi.RecordSize(rec, r.current.mask) + len(frame)
 		f.records = appendRecord(f.records, rec)
@@ -175,6 +184,7 @@ func (r *run) unframe(i int, group []abi.Action) bool {
 		if f.original, f.edits, f.taken = nil, f.edits[:0], 0; !r.call.Timer {
 			f.original = r.from.records[i].Value
 		}
+		f.binary.hasJSON = false
 	}
 	given := &f.records[i-f.first]
 	mayKeep := !slices.ContainsFunc(group, func(a abi.Action) bool { return a.Kind == abi.Keep })
@@ -201,18 +211,22 @@ func (r *run) unframe(i int, group []abi.Action) bool {
 // applyFrame reports whether the value of an action on record i is unchanged.
 func (r *run) applyFrame(i int, a *abi.Action) (same bool, err error) {
 	f, made := &r.out.framing, a.Record
+	e := edit{made, &f.frames, i - f.first, made.Value}
 	var text []byte
-	if a.Frame {
-		text, same, err = f.frames.Write(i-f.first, made.Value, maxValueBytes)
-	} else {
+	switch {
+	case !a.Frame:
 		same = sameBytes(made.Value, f.records[i-f.first].Value) // inherited
+	case f.frames.IsBinary(e.source):
+		text, same, err = r.writeBinary(&e)
+	default:
+		text, same, err = f.frames.Write(e.source, made.Value, maxValueBytes)
 	}
 	switch {
 	case same:
 		made.Value, a.Frame = r.jsonOf(i), true
 	case a.Frame && err == nil:
 		if f.codec != nil {
-			f.edits = append(f.edits, edit{made, i - f.first, made.Value})
+			f.edits = append(f.edits, e)
 		}
 		made.Value, err = r.keepEncoded(text)
 	}

@@ -34,8 +34,9 @@ type place struct {
 // source is a text that Frames has read.
 type source struct {
 	text, frame []byte
-	from, to    int // in Frames.places
-	work        int // of all writes; see maxWork
+	from, to    int  // in Frames.places
+	work        int  // of all writes; see maxWork
+	isBinary    bool // text is not JSON; the key of a place is then Scalar.ID, or its complement for null
 }
 
 // Frames converts a series of JSON values to frames, and applies changed frames to them. It is not safe for concurrent use.
@@ -107,18 +108,27 @@ func (f *Frames) Read(text []byte) ([]byte, error) {
 		f.places, f.frames = f.places[:r.first], f.frames[:r.start]
 		return nil, err
 	}
-	frame := f.frames[r.start:len(f.frames):len(f.frames)]
-	f.sources = append(f.sources, source{})
-	s := &f.sources[len(f.sources)-1]
-	s.text, s.frame, s.from, s.to = text, frame, r.first, len(f.places)
-	return frame, nil
+	return r.addSource(text, false), nil
+}
+
+// addSource completes the current value, and returns its frame.
+func (r *reader) addSource(text []byte, isBinary bool) []byte {
+	frame := r.frames[r.start:len(r.frames):len(r.frames)]
+	r.sources = append(r.sources, source{})
+	s := &r.sources[len(r.sources)-1]
+	s.text, s.frame, s.from, s.to, s.isBinary = text, frame, r.first, len(r.places), isBinary
+	return frame
 }
 
 // Write returns value i of the series with the changes in a frame, which is not trusted. The result has at most limit bytes. It
 // is the value itself if same is true, and otherwise valid until the next call.
 func (f *Frames) Write(i int, frame []byte, limit int) (text []byte, same bool, err error) {
+	return f.writerOf(i).write(frame, limit)
+}
+
+func (f *Frames) writerOf(i int) *writer {
 	w := &f.writer
 	w.source = &f.sources[i]
 	w.plan, w.marks, w.schemas, w.places = f.plan, &f.marks, f.Schemas, f.places[w.from:w.to]
-	return w.write(frame, limit)
+	return w
 }

@@ -109,6 +109,13 @@ func (r *reader) elements(n *node, p, i, slot, depth int) int {
 	if i == invalid || count == 0 {
 		return i
 	}
+	r.moveElements(n, p, slot, base, count)
+	return i
+}
+
+// moveElements pops the slots of an array or map from an offset on, and appends them to the frame.
+func (r *reader) moveElements(n *node, p, slot, base, count int) {
+	stride := n.stride()
 	r.frames = extend(r.frames, -(len(r.frames)-r.start)&(slotBytes-1))
 	r.setRange(slot, len(r.frames), count)
 	element := len(r.frames) - r.start + stride - n.of.size
@@ -116,7 +123,6 @@ func (r *reader) elements(n *node, p, i, slot, depth int) int {
 		r.places[child].at, element = int32(element), element+stride
 	}
 	r.frames, r.slots = append(r.frames, r.slots[base:]...), r.slots[:base]
-	return i
 }
 
 func (r *reader) boolean(n *node, i, slot int) int {

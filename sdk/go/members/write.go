@@ -41,17 +41,19 @@ type writer struct {
 	items   []item  // a stack
 	entries []entry // a stack
 	numbers numbers
+	changes []Scalar // see Frames.Changes
 
 	fractions map[uint64][]byte // see restoreDigits; nil until it is needed
 	nonFinite map[string]bool   // the NaNs and infinities of the input; likewise
 }
 
 func (w *writer) reset() {
-	const itemBytes, entryBytes = 8, 40
+	const itemBytes, entryBytes, scalarBytes = 8, 40, 48
+	clear(w.changes[:cap(w.changes)])
 	clear(w.entries[:cap(w.entries)])
 	*w = writer{
 		out: emptied(w.out, 1), name: emptied(w.name, 1),
-		items: emptied(w.items, itemBytes), entries: emptied(w.entries, entryBytes),
+		items: emptied(w.items, itemBytes), entries: emptied(w.entries, entryBytes), changes: emptied(w.changes, scalarBytes),
 	}
 }
 

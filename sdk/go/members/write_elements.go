@@ -99,13 +99,18 @@ func (t *typedWriter) identify(n *node, p int32, items []item) {
 	if w.places[p].hides && n.innermost().origin < 0 {
 		for k, child := 0, p+1; child < w.places[p].next && w.ok(); k, child = k+1, w.places[child].next {
 			at := &w.places[child]
-			if at.hides && (k >= len(items) || w.digest(n, w.made, int(items[k].at)) != w.digest(n, w.frame, int(at.at))) {
+			if at.hides && (k >= len(items) || w.losesTrack(n, at, int(items[k].at))) {
 				w.fail(n.errorf("its elements have undeclared members, and the module changed, moved or removed elements " +
 					"without their origin; add an Origin to the element's type"))
 			}
 		}
 	}
 	w.identifyByPosition(p, items)
+}
+
+// losesTrack reports whether an element has undeclared members, and differs from one in the module's frame.
+func (w *writer) losesTrack(n *node, element *place, made int) bool {
+	return element.hides && w.digest(n, w.made, made) != w.digest(n, w.frame, int(element.at))
 }
 
 // digest stands for the content of a slot. It ignores where ranges lie, and the order of the keys of a map.
