@@ -80,6 +80,8 @@ func (r *sampler) sample(depth int) avroSample {
 		return avroSample{`{"type":"string","logicalType":"uuid"}`, r.text}
 	case 4:
 		return avroSample{`"bytes"`, r.text}
+	case 5:
+		return r.rareSample()
 	case 8:
 		return r.record(depth)
 	case 9, 10:
@@ -107,11 +109,25 @@ func (r *sampler) sample(depth int) avroSample {
 	return avroSample{`"string"`, r.text}
 }
 
-var jsonScalar = regexp.MustCompile(`:("([^"\\]|\\.)*"|null|-?\d+(\.\d+)?\b)`)
+func (r *sampler) rareSample() avroSample {
+	switch r.records++; r.IntN(5) {
+	case 0:
+		return avroSample{`"boolean"`, func() []byte { return []byte{byte(r.IntN(2))} }}
+	case 1:
+		return avroSample{`"float"`, func() []byte { return binary.LittleEndian.AppendUint32(nil, math.Float32bits(float32(r.IntN(99))/10)) }}
+	case 2:
+		return avroSample{fmt.Sprintf(`{"type":"enum","name":"E%d","symbols":["A","B"]}`, r.records), func() []byte { return r.long(r.Int64N(2)) }}
+	case 3:
+		return avroSample{`{"type":"int","logicalType":"time-millis"}`, func() []byte { return r.long(r.Int64N(1e6)) }}
+	}
+	return avroSample{`{"type":"bytes","logicalType":"decimal","precision":4,"scale":2}`, func() []byte { return []byte{2, byte(r.Uint32())} }}
+}
+
+var jsonScalar = regexp.MustCompile(`:("([^"\\]|\\.)*"|null|true|false|-?\d+(\.\d+)?\b)`)
 
 // edit replaces some values of members.
 func (r *sampler) edit(text []byte) []byte {
-	replacements := []string{`"***"`, `"***"`, `"***"`, `""`, `"` + strings.Repeat("y", 70) + `"`, `"\u0041"`, `"ü"`, `null`, `7`, ` "a"`, `"a`}
+	replacements := []string{`"***"`, `"***"`, `"***"`, `""`, `"` + strings.Repeat("y", 70) + `"`, `"\u0041"`, `"ü"`, `null`, `7`, `true`, ` "a"`, `"a`}
 	numbers := []string{"7", "-300", "0", "-0", "2.5", "3.0", "1e2", "07", "1.", "4294967296", "9223372036854775808"}
 	return jsonScalar.ReplaceAllFunc(text, func(old []byte) []byte {
 		if r.IntN(4) > 0 {
@@ -124,8 +140,8 @@ func (r *sampler) edit(text []byte) []byte {
 	})
 }
 
-// members returns an object with some members of another, which are in the order of their names. Those in changed differ.
-func members(all map[string]json.RawMessage, names []string, changed map[string][]byte) []byte {
+// objectOf returns an object with some members of another, which are in the order of their names. Those in changed differ.
+func objectOf(all map[string]json.RawMessage, names []string, changed map[string][]byte) []byte {
 	var parts []string
 	for _, name := range names {
 		member := changed[name]
@@ -146,15 +162,15 @@ func (r *sampler) compareEdit(t *testing.T, s, reference *Schema, selection *Sel
 	whole, wholeErr := reference.AppendJSON(nil, value)
 	index := slices.Clone(s.Select(nil).Index(&w, value, nil)) // as an earlier stage with other fields leaves it
 	part, err := selection.AppendJSON(&w, nil, value, selection.Index(&w, value, index))
-	if err = errors.Join(err, wholeErr, json.Unmarshal(whole, &all)); err != nil || !bytes.Equal(part, members(all, chosen, nil)) {
+	if err = errors.Join(err, wholeErr, json.Unmarshal(whole, &all)); err != nil || !bytes.Equal(part, objectOf(all, chosen, nil)) {
 		t.Fatalf("%s: %s of %s (%v)", s.Text, part, whole, err)
 	}
 	changed := map[string][]byte{}
 	for _, name := range chosen {
 		changed[name] = r.edit(fmt.Appendf(nil, "%q:%s", name, all[name]))
 	}
-	made := members(all, chosen, changed)
-	want, wantErr := reference.Encode(&w, nil, members(all, slices.Sorted(maps.Keys(all)), changed), value)
+	made := objectOf(all, chosen, changed)
+	want, wantErr := reference.Encode(&w, nil, objectOf(all, slices.Sorted(maps.Keys(all)), changed), value)
 	encoded, moved, err := selection.Encode(&w, nil, made, value, index)
 	if (err == nil) != (wantErr == nil) || err == nil && !bytes.Equal(encoded, want) {
 		t.Fatalf("%s: %s becomes %s:\n%q, %v; want\n%q, %v", s.Text, part, made, encoded, err, want, wantErr)

@@ -38,7 +38,12 @@ func (k *avroSkipper) take(n int64) bool {
 
 func (k *avroSkipper) text() bool {
 	n, ok := k.long()
-	return ok && k.take(n) && utf8.Valid(k.in[k.at-int(n):k.at])
+	return ok && k.take(n) && k.isText(k.at-int(n))
+}
+
+// isText reports whether the input from an offset to the current one is UTF-8.
+func (k *avroSkipper) isText(from int) bool {
+	return isASCII(k.in, from, k.at) || utf8.Valid(k.in[from:k.at])
 }
 
 func (k *avroSkipper) bytes(t *avroType, n int64) bool {

@@ -97,6 +97,7 @@ type stageCodec struct {
 	knowsAliases bool
 	guard        *schema.PlainGuard
 	knowsGuard   bool
+	framers      []framer
 }
 
 // selectingCodec is the codec of a stage with Members. It shares the schema.Index of each value with other such stages.
