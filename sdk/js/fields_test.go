@@ -43,6 +43,7 @@ var eachCalls = []call{
 		anyIs(`["","12345678","1234567é","\"\n😀","` + "\uFFFD" + `","` + strings.Repeat("ab", 400) + strings.Repeat("c", 800) + `"]`)},
 	{`o.any = {a: new Date(0), b: [, undefined, () => 1], c() {}, [Symbol()]: 1, 5: true, d: {get e() { return null }}}; out.keep()`,
 		anyIs(`{"a":"1970-01-01T00:00:00.000Z","b":[null,null,null],"5":true,"d":{"e":null}}`)},
+	{`o.any = [JSON.rawJSON("19.990000000000000001"), JSON.rawJSON("1.50")]; out.keep()`, anyIs(`[19.990000000000000001,1.50]`)},
 	{`const a = o.any = [{toJSON() { a.length = 0; o.any = 0; return 1 }}, {}]; out.keep()`, anyIs(`[1,null]`)},
 	{`Object.defineProperty(o.user, "mail", {get: () => "got"}); out.keep()`, changedOrder(`é\u0040x`, `got`)},
 	{`o.any = "a1".match(/(\d)/); out.keep()`, anyIs(`["1","1"]`)},
@@ -92,6 +93,46 @@ func TestEach(t *testing.T) {
 	}
 	for i, c := range eachCalls {
 		c.check(t, g.Run(record.Record{Key: []byte(strconv.Itoa(i)), Value: []byte(order)}))
+	}
+}
+
+// After an assignment to the parameter with the record, out.keep() would store the original.
+func TestAssignedParameter(t *testing.T) {
+	const paths, masked = "export const paths = ['email'];\n", `{"email":"***","z":0}`
+	for _, script := range []string{
+		paths + `export function each(o, out) { o = {...o, email: "***"}; out.keep() }`,
+		paths + `export async function each(o = {}, out) { [o] = [{...o, email: "***"}]; out.emit({key: "k"}) }`,
+		paths + `export const each = (o, out) => { [1].forEach(() => [2].forEach(() => { o &&= {...o} })); out.keep() }`,
+		paths + `function mask(o, out) { o = {...o}; Promise.resolve().then(() => out.route("a")) } export const each = (...a) => mask(...a)`,
+		"\n" + `export function transform(o, out) { o = o.json(); o.email = "***"; out.keep() }`,
+	} {
+		const want = `the function at my.js:2 assigns to its parameter "o"`
+		if _, err := conformance.Load(t, module(t, script), `{}`); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: error %v", script, err)
+		}
+	}
+	for _, script := range []string{
+		paths + `export function each(o, out) { const changed = {...o, email: "***"}; out.keepValue(changed) }`,
+		paths + `export function each(o = {}, out) { o.email = ["*"].map((o, i) => o = o.repeat(3))[0]; { let o; o = 1 } out.keep() }`,
+		`export function transform(o, out) { o = o.json(); o.email = "***"; out.keepValue(o) }`,
+	} {
+		call{script, masked}.check(t, conformance.Run(t, module(t, script), `{}`, record.Record{Value: []byte(`{"email":"a@b.c","z":0}`)}))
+	}
+}
+
+// The calculated values are those of Node.js.
+func TestEachWithLongFractions(t *testing.T) {
+	g, err := conformance.Load(t, module(t, `export const paths = ["a", "b"];
+		export function each(o, out) { o.b = [o.a, o.a * 3, String(o.a), JSON.rawJSON(o.a.toFixed(2))]; out.keep() }`), `{}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for a, b := range map[string]string{
+		"0.12345678901234567890123": `[0.12345678901234567890123,0.370370367037037,"0.12345678901234568",0.12]`,
+		"12345678901234.567891":     `[12345678901234.567891,37037036703703.7,"12345678901234.568",12345678901234.57]`,
+		"19.990000000000000001":     `[19.99,59.97,"19.99",19.99]`, // the script could have calculated 19.99
+	} {
+		call{a, `{"a":` + a + `,"b":` + b + `}`}.check(t, g.Run(record.Record{Value: []byte(`{"a":` + a + `}`)}))
 	}
 }
 

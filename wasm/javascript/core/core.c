@@ -16,8 +16,9 @@
 #include "web.h"
 
 void __wasm_call_ctors(void);
-void engine_prepare(JSContext *ctx);        /* objects.h */
-uint64_t profile_stack(JSRuntime *runtime); /* profile.h */
+void engine_prepare(JSContext *ctx);                                              /* objects.h */
+void parameters_check(JSContext *ctx, JSValueConst transform, JSValueConst each); /* parameters.h */
+uint64_t profile_stack(JSRuntime *runtime);                                       /* profile.h */
 
 enum { STACK_BYTES = 448 << 10 }; /* of the 512 KiB that build.sh links */
 
@@ -558,6 +559,7 @@ WM_EXPORT("_initialize") void initialize(void) {
     run_module();
     read_fields();
     read_functions();
+    parameters_check(js, transform, each);
     numbers_settle();
 }
 

@@ -60,4 +60,5 @@ static_assert(offsetof(JSMallocBlockHeader, ref_count) == HEAP_HEADER - sizeof(i
 #include "frames_read.h"
 #include "frames_write.h"
 #include "opcodes.h"
+#include "parameters.h"
 #include "profile.h"

@@ -144,11 +144,13 @@ static force_inline uint8_t *put_array(json_writer *w, uint8_t *at, JSObject *ar
     return at;
 }
 
-/* put_through_json writes the plain copy that JSON.stringify and JSON.parse make of a value. */
+/* put_through_json writes the plain copy that JSON.stringify and JSON.parse make of a value. The text of
+ * JSON.rawJSON is not parsed, which could round it. */
 static no_inline uint8_t *put_through_json(json_writer *w, uint8_t *at, JSValueConst value) {
     JSContext *ctx = w->ctx;
     uint32_t origin = origin_of(value);
     JSObject *object = JS_VALUE_GET_OBJ(value);
+    if (object->class_id == JS_CLASS_RAWJSON) return put_converted(w, at, FRAME_JSON, 1, JS_GetProperty(ctx, value, JS_ATOM_rawJSON));
     bool partial = is_partial(object); /* the copy gets its origin, so no member is lost */
     if (partial) object->is_exotic = false;
     js_dup(value);

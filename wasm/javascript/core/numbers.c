@@ -79,8 +79,11 @@ static bool remember(const char *text, size_t length, double *value) {
         return true;
     }
     entry *taken = find_value(*value);
-    if (taken != NULL) {
-        if (fabs(*value) < FIRST_UNSAFE) return true; /* fractions that are equal as doubles stay equal */
+    if (taken != NULL && fabs(*value) < FIRST_UNSAFE) {
+        /* Fractions that are equal as doubles stay equal. An empty text hides the earlier one, which only one of them has. */
+        if (taken->text[0] == 0) return true;
+        length = 0;
+    } else if (taken != NULL) {
         double below = strncmp(text, taken->text, length) < 0 ? free_double(*value, false) : 0;
         *value = fabs(below) >= FIRST_UNSAFE ? below : free_double(*value, true);
     }
@@ -108,7 +111,7 @@ bool numbers_parse(const char *start, const char *end, double *value) {
 
 const char *numbers_text(double value) {
     entry *e = newest == NULL ? NULL : find_value(value);
-    return e == NULL ? NULL : e->text;
+    return e == NULL || e->text[0] == 0 ? NULL : e->text;
 }
 
 const double numbers_powers[] = {1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15};
