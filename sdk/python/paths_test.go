@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/sdk/conformance"
 )
 
 func TestDeclaredFields(t *testing.T) {
@@ -16,6 +17,7 @@ def transform(v, out, record): exec(record.key)
 `, nil)
 	const items = `{"items":[{"n":1,"x":"a"},{"n":2,"x":"b"},{"n":3,"x":"c"}]}`
 	const user, undeclared = `{"user":{"ssn":"1"}}`, `rejected: the field "user.ssn" is not declared; add it to wasmill.paths`
+	const long = "0.12345678901234567890123"
 	const twins = `{"items":[{"n":1,"x":"a"},{"n":1,"x":"b"}]}`
 	for _, c := range []struct{ code, value, want string }{
 		{`out.keep()`, `{ "id": 1, "any": [1.50, 1e2, 12345678901234567890123, 0.12345678901234567890123] }`, "unchanged"},
@@ -55,7 +57,13 @@ def transform(v, out, record): exec(record.key)
 			`{"id":3} | a/0: {"id":2,"z":0} | b/-1: {"id":3,"z":0}`},
 		{`out.keep()`, `{"id":"1"}`, `rejected: id`},
 		{`v["z"] = 1; out.keep()`, `{}`, `rejected: z`},
-		{`out.keep_value(v)`, `{"z":0}`, "rejected: has only the declared fields"},
+		{`out.keep_value(v)`, `{"z":0}`, "unchanged"},
+		{`out.keep_value(v | {"id": 2}); out.emit(topic="b", value=v | {"id": 3})`, `{"id":1,"z":0}`, `{"id":2,"z":0} | b/-1: {"id":3,"z":0}`},
+		{`out.keep_value({**v, "id": 2})`, `{"z":0}`, "rejected: the value has only its declared"},
+		{`v["any"] = [v["a.b"], v["a.b"] * 3, str(v["a.b"])]; out.keep()`, `{"a.b":` + long + `}`,
+			`{"a.b":` + long + `,"any":[` + long + `,0.370370367037037,"0.12345678901234568"]}`},
+		{`v["any"] = v["a.b"] + 0.01; out.keep()`, `{"a.b":19.990000000000000001}`, `{"a.b":19.990000000000000001,"any":20}`},
+		{`v["a.b"] = decimal.Decimal(f"{v['a.b']:.2f}"); out.keep()`, `{"a.b":19.989999999999998}`, `{"a.b":19.99}`},
 		{`record.json()`, `{}`, "rejected: only as the declared fields"},
 		{`v["any"] = v; out.keep()`, `{}`, "rejected: contains itself"},
 		{`v["any"] = b""; out.keep()`, `{}`, "rejected: bytes is not JSON serializable"},
@@ -72,5 +80,33 @@ def transform(v, out, record): exec(record.key)
 	g = load(t, "import wasmill\ntransform = wasmill.paths('a')(lambda v, out: 1 / 0)\ndef tombstone(record, out): out.keep_value(record.key)", nil)
 	if got := outcome(g.Run(record.Record{Key: []byte("k")})); got != "k" {
 		t.Errorf("a tombstone with its function: %s", got)
+	}
+}
+
+// After an assignment to the parameter with the record, out.keep() would store the original.
+func TestAssignedParameter(t *testing.T) {
+	const declared, masked = "import wasmill\n@wasmill.paths('email')\n", `{"email":"***","z":0}`
+	for script, line := range map[string]string{
+		declared + "def transform(o, out): o = o | {'email': '***'}; out.keep()":                                    "2",
+		declared + "def transform(o, out): o = {**o, 'email': '***'}; out.emit(key='k')":                            "2",
+		declared + "def transform(o, out):\n def mask():\n  nonlocal o\n  o = o.copy()\n mask(); out.keep()":        "2",
+		declared + "def transform(o, out): mask(o, out)\ndef mask(o, out): o = o.copy(); out.route('a')":            "4",
+		declared + "def transform(o, out): A().f(o, out)\nclass A:\n def f(self, o, out): o = o.copy(); out.keep()": "5",
+		"def transform(o, out): o = o.json(); o['email'] = '***'; out.keep()":                                       "1",
+	} {
+		want := "the function at my.py:" + line + ` assigns to its parameter "o"`
+		if _, err := conformance.LoadInto(t, shared, module(t, script, nil), `{}`); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: error %v, want %q", script, err, want)
+		}
+	}
+	for _, script := range []string{
+		declared + "def transform(o, out): changed = o | {'email': '***'}; out.keep_value(changed)",
+		declared + "def transform(o, out): o |= {'email': '***'}; [o for o in 'ab']; out.keep()",
+		declared + "def transform(o, out): o['email'] = stars('*', 3); out.keep()\ndef stars(s, n): s = s * n; return s",
+		"def transform(o, out): o = o.json(); o['email'] = '***'; out.keep_value(o)",
+	} {
+		if got := outcome(load(t, script, nil).Run(record.Record{Value: []byte(`{"email":"a@b.c","z":0}`)})); got != masked {
+			t.Errorf("%q: got %s", script, got)
+		}
 	}
 }

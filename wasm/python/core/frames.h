@@ -191,12 +191,15 @@ static bool write_value(PyObject *v, int depth) {
     return true;
 }
 
-/* changed_frame returns the frame of the declared fields. It is null if the script has not changed them. */
-static bool changed_frame(wm_bytes *frame) {
+/* is_declared recognizes the first argument of transform, and its copies. As JSON, they would lack the undeclared members. */
+static bool is_declared(PyObject *v) { return Py_IS_TYPE(v, &partial_type) && names_of(v) == root_names; }
+
+/* changed_frame returns the frame of the declared fields, or of a copy. It is null if the script has not changed them. */
+static bool changed_frame(PyObject *value, wm_bytes *frame) {
     *frame = (wm_bytes){NULL, 0};
-    if (declared == NULL || (wm_is_null(current->value) && PyDict_GET_SIZE(declared) == 0)) return true;
+    if (value == NULL || (wm_is_null(current->value) && PyDict_GET_SIZE(value) == 0)) return true;
     output.length = origins.next = 0;
-    if (!write_value(declared, 0)) return false;
+    if (!write_value(value, 0)) return false;
     if (!wm_equal((wm_bytes){output.bytes, output.length}, current->value)) *frame = copy_of(output.bytes, (Py_ssize_t)output.length);
     return true;
 }

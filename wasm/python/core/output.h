@@ -1,23 +1,20 @@
 /* wasmill.Output, a part of core.c. A method that raises has no effect. */
 
-/* value_of refuses the declared fields as a whole value, which would lose all other fields. */
-static bool value_of(PyObject *v, wm_bytes *value) {
-    if (v != declared) return bytes_of(v, value);
-    PyErr_SetString(PyExc_TypeError, "the value has only the declared fields; omit it, as in out.keep(), to write their "
-                                     "changes, or pass a new dict to drop all other fields");
-    return false;
-}
-
-static PyObject *out_keep(PyObject *, PyObject *const *, Py_ssize_t count) {
+/* keep_fields keeps the record with the changes that the declared fields, or a copy of them, have. */
+static PyObject *keep_fields(PyObject *value) {
     wm_bytes frame;
-    if (!has_record()) return NULL;
-    if (count > 0) return PyErr_Format(PyExc_TypeError, "keep() takes no arguments; use out.keep_value(value) to change the value");
-    if (!changed_frame(&frame)) return NULL;
+    if (!changed_frame(value, &frame)) return NULL;
     if (wm_is_null(frame))
         wm_keep(decisions);
     else
         emit_frame(&(wm_emission){.inherit_key = true, .inherit_headers = true}, frame);
     Py_RETURN_NONE;
+}
+
+static PyObject *out_keep(PyObject *, PyObject *const *, Py_ssize_t count) {
+    if (!has_record()) return NULL;
+    if (count > 0) return PyErr_Format(PyExc_TypeError, "keep() takes no arguments; use out.keep_value(value) to change the value");
+    return keep_fields(declared);
 }
 
 /* out_keep_value takes None only for a tombstone. Otherwise it is usually the result of a function without return. */
@@ -26,7 +23,8 @@ static PyObject *out_keep_value(PyObject *, PyObject *v) {
     if (!has_record()) return NULL;
     if (v == Py_None && !(fields & WM_VALUE && wm_is_null(current->value)))
         return PyErr_Format(PyExc_TypeError, "keep_value() got None; use out.emit(value=None) to write a tombstone");
-    if (!value_of(v, &value)) return NULL;
+    if (is_declared(v)) return keep_fields(v);
+    if (!bytes_of(v, &value)) return NULL;
     wm_keep_value(decisions, value);
     Py_RETURN_NONE;
 }
@@ -62,7 +60,7 @@ static PyObject *out_route(PyObject *, PyObject *args, PyObject *keywords) {
     wm_bytes frame;
     if (!has_record() ||
         !PyArg_ParseTupleAndKeywords(args, keywords, "O|O:route", (char *[]){"topic", "partition", NULL}, &topic, &partition) ||
-        !string_of(topic, "a topic", &e.topic) || !set_partition(partition, &e) || !changed_frame(&frame))
+        !string_of(topic, "a topic", &e.topic) || !set_partition(partition, &e) || !changed_frame(declared, &frame))
         return NULL;
     if (!wm_is_null(frame))
         emit_frame(&e, frame);
@@ -94,10 +92,12 @@ static PyObject *out_emit(PyObject *, PyObject *args, PyObject *keywords) {
         return PyErr_Format(PyExc_TypeError, "emit() takes keyword arguments, such as out.emit(topic=\"other\", value=order)");
     if (!PyArg_ParseTupleAndKeywords(args, keywords, "|$OOOOOO:emit", parts, &topic, &partition, &key, &value, &headers, &timestamp))
         return NULL;
+    PyObject *changed = declared;
+    if (value && is_declared(value)) changed = value, value = NULL;
     wm_emission e = {.inherit_key = !key, .inherit_value = !value, .inherit_headers = !headers, .has_timestamp = timestamp};
     wm_bytes frame = {NULL, 0};
     if ((topic != Py_None && !string_of(topic, "a topic", &e.topic)) || !set_partition(partition, &e) ||
-        (key && !bytes_of(key, &e.key)) || !(value ? value_of(value, &e.value) : changed_frame(&frame)) ||
+        (key && !bytes_of(key, &e.key)) || !(value ? bytes_of(value, &e.value) : changed_frame(changed, &frame)) ||
         (headers && !set_headers(headers, &e)) || (timestamp && !timestamp_of(timestamp, &e.timestamp)))
         return NULL;
     if (wm_is_null(frame))

@@ -7,6 +7,9 @@ import sys
 _VALUE, _ALL_FIELDS = 2, 15
 _VARARGS = 0x04
 _SUSPENDS = 0x20 | 0x80 | 0x200  # the flags of generators, coroutines and asynchronous generators
+_BINARY_OP, _LOAD_FAST, _STORE_FAST, _LOAD_DEREF, _STORE_DEREF, _EXTENDED_ARG, _LOAD_METHOD = 122, 124, 125, 137, 138, 144, 160
+_INPLACE_OR = 20
+_PASSING_METHODS = {"keep", "route"}
 _MAX_MESSAGE, _MAX_LIBRARY_FRAMES, _MAX_OWN_FRAMES = 400, 3, 8  # the broker keeps 1024 bytes
 
 _script = type(sys)("__transform__")
@@ -24,6 +27,7 @@ def load(path: str) -> tuple[object, int, int, bytes | None, object, object]:
         raise TypeError('the script has no "def transform(record, out)"')
     _count_arguments(getattr(_script, "init", None), "init(config)", 1, 1)
     fields, paths = getattr(transform, "wasmill_fields", _ALL_FIELDS), getattr(transform, "wasmill_paths", None)
+    _check_parameters(code, transform, paths is not None)
     if paths is None:
         return transform, _count_arguments(transform, "transform(record, out)", 2, 2), fields, None, None, None
     tombstone = getattr(_script, "tombstone", None)
@@ -63,6 +67,54 @@ def _count_arguments(function: object, signature: str, least: int, most: int) ->
             f'write "def {signature}", without async and yield, at {_place(code.co_filename, code.co_firstlineno)}'
         )
     return count
+
+
+def _check_parameters(script: object, transform: object, declares: bool) -> None:
+    """Refuses a function that assigns to the parameter with the record, after which out.keep() would store the original.
+
+    With declared fields it checks all functions, because transform can delegate to them.
+    """
+    own = getattr(transform, "__code__", None)
+    for code in ([own] if own else []) + (_with_inner(script) if declares else []):
+        names = [name for name in code.co_varnames[: code.co_argcount] if name != "self"]
+        always_passes = declares and code is own
+        may_pass = always_passes or any(_PASSING_METHODS.intersection(inner.co_names) for inner in _with_inner(code))
+        if len(names) < 2 or not may_pass:
+            continue
+        stored, passing = _find_uses(code, set(names[:2]))
+        if names[0] in stored and (always_passes or names[1] in passing):
+            raise TypeError(
+                f'the function at {_place(code.co_filename, code.co_firstlineno)} assigns to its parameter "{names[0]}", '
+                "which does not change the record; use another variable, as in: "
+                'changed = value | {"email": None}; out.keep_value(changed)'
+            )
+
+
+def _inner(code: object) -> list:
+    return [constant for constant in code.co_consts if type(constant) is type(code)]
+
+
+def _with_inner(code: object) -> list:
+    return [code] + [nested for inner in _inner(code) for nested in _with_inner(inner)]
+
+
+def _find_uses(code: object, names: set[str]) -> tuple[set[str], set[str]]:
+    """Returns the variables among names that code and its closures assign to, and those whose keep or route they call."""
+    stored, passing = set(), set()
+    previous, high, instructions = (0, 0), 0, code.co_code
+    for op, low in zip(instructions[::2], instructions[1::2]):
+        argument, high = high << 8 | low, high << 8 | low if op == _EXTENDED_ARG else 0
+        if op in (_STORE_FAST, _STORE_DEREF) and previous != (_BINARY_OP, _INPLACE_OR):  # |= changes a dict in place
+            stored.add(code._varname_from_oparg(argument))
+        elif op == _LOAD_METHOD and previous[0] in (_LOAD_FAST, _LOAD_DEREF) and code.co_names[argument] in _PASSING_METHODS:
+            passing.add(code._varname_from_oparg(previous[1]))
+        if op not in (0, _EXTENDED_ARG):  # 0 is a cache entry
+            previous = op, argument
+    for inner in _inner(code):
+        if captured := names.intersection(inner.co_freevars):
+            inner_stored, inner_passing = _find_uses(inner, captured)
+            stored, passing = stored | inner_stored, passing | inner_passing
+    return stored & names, passing & names
 
 
 def configure(config: str) -> None:
