@@ -5,7 +5,7 @@ import threading
 from concurrent.futures import Future, InvalidStateError
 from typing import Any
 
-from ._produce import RawOutcome, place
+from ._produce import Outcomes, RawOutcome, place
 from ._records import Place
 
 MAX_RECORDS = 10_000  # of a request
@@ -20,15 +20,16 @@ class Chunk:
         self.lines: list[bytes] = []
         self.size = 0  # of the lines
         self.futures: dict[int, Written] = {}  # by the index of the line
-        self.outcomes: list[RawOutcome] | None = None
+        self.outcomes: Outcomes | None = None  # of the request
+        self.first = 0  # the index of the first line in the request
         self.mutex = threading.RLock()  # orders the completion and the first use of a LazyFuture
 
-    def complete(self, outcomes: list[RawOutcome]) -> None:
+    def complete(self, outcomes: Outcomes, first: int) -> None:
         """Resolves the futures, and releases the records."""
         with self.mutex:
-            futures, self.futures, self.lines, self.outcomes = self.futures, {}, [], outcomes
+            futures, self.futures, self.lines, self.outcomes, self.first = self.futures, {}, [], outcomes, first
         for index, future in futures.items():
-            _resolve(future, outcomes[index])
+            _resolve(future, outcomes.all[first + index])
 
 
 def _resolve(future: Written, outcome: RawOutcome) -> None:
@@ -58,6 +59,6 @@ class LazyFuture(Future[Place | None]):
                 if chunk.outcomes is None:
                     chunk.futures[index] = self
                 else:
-                    _resolve(model, chunk.outcomes[index])
+                    _resolve(model, chunk.outcomes.all[chunk.first + index])
                 vars(self).update(vars(model))
         return object.__getattribute__(self, name)

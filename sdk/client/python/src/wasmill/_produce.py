@@ -1,13 +1,16 @@
 """One produce request, repeated until every record of it is written or refused."""
 
+import functools
 import json
 import uuid
 from collections.abc import Sequence
 from typing import Any
 
+import orjson
+
 from ._errors import RecordRejected, WasmillError
 from ._records import Place
-from ._transport import Transport, segment
+from ._transport import RAW_PLACES, Transport, segment
 
 Outcome = Place | RecordRejected | WasmillError | None
 """Of a record: where it is written, None if a transform dropped or routed it, or why it is not written."""
@@ -25,6 +28,18 @@ def place(raw: dict[str, int]) -> Place:
     return _new_tuple(Place, (raw["partition"], raw["offset"]))
 
 
+class Outcomes:
+    """The outcomes of a request's records. Parsing their places takes a fifth of a producer's time, so it is deferred."""
+
+    def __init__(self, known: list[RawOutcome] | bytes):
+        self._known = known  # bytes are the JSON of places and nulls
+        self.errors = [] if isinstance(known, bytes) else [outcome for outcome in known if isinstance(outcome, Exception)]
+
+    @functools.cached_property
+    def all(self) -> list[RawOutcome]:
+        return orjson.loads(self._known) if isinstance(self._known, bytes) else self._known
+
+
 class _Request:
     """A produce request whose attempts share an idempotency key."""
 
@@ -36,12 +51,12 @@ class _Request:
         self._response: dict[str, Any] = {}  # the latest; some of its partitions may have failed
         self._maybe_written = False  # by an attempt that failed
 
-    async def send(self) -> list[RawOutcome]:
+    async def send(self) -> Outcomes:
         try:
             await self._transport.retrying(self._attempt)
         except WasmillError as e:
             if "rejected" in e.fields:  # all of them
-                return _outcomes({**e.fields, "partitions": [], "records": [None] * len(self._lines)})
+                return _outcomes({**e.fields, "partitions": [], RAW_PLACES: orjson.dumps([None] * len(self._lines))})
             if not self._response:
                 raise
         return _outcomes(self._response)
@@ -55,7 +70,7 @@ class _Request:
                 data=b"".join(self._lines),
                 content_type="application/x-ndjson",
                 headers={"Idempotency-Key": self._key},
-                expect="records",
+                expect=RAW_PLACES,
             )
         except WasmillError as e:
             self._maybe_written |= e.retriable and not e.fields.get("unsent") and not e._refused_early
@@ -79,33 +94,37 @@ class _Request:
 
 async def produce(transport: Transport, topic: str, lines: Sequence[bytes]) -> list[Outcome]:
     """Writes encoded records in one request, each once. Raises WasmillError if none is acknowledged."""
-    return [place(raw) if isinstance(raw, dict) else raw for raw in await _Request(transport, topic, lines).send()]
+    outcomes = await _Request(transport, topic, lines).send()
+    return [place(raw) if isinstance(raw, dict) else raw for raw in outcomes.all]
 
 
-async def produce_batch(transport: Transport, topic: str, lines: Sequence[bytes]) -> list[RawOutcome]:
+async def produce_batch(transport: Transport, topic: str, lines: Sequence[bytes]) -> Outcomes:
     """Writes unrelated records. A refused request is halved until only the offending records fail."""
     request = _Request(transport, topic, lines)
     try:
         return await request.send()
     except WasmillError as e:
         if not await request.can_split(e):
-            return [e] * len(lines)
+            return Outcomes([e] * len(lines))
     half = len(lines) // 2
-    return await produce_batch(transport, topic, lines[:half]) + await produce_batch(transport, topic, lines[half:])
+    first, second = await produce_batch(transport, topic, lines[:half]), await produce_batch(transport, topic, lines[half:])
+    return Outcomes(first.all + second.all)
 
 
 def _failures(answer: dict[str, Any]) -> list[WasmillError]:
     return [WasmillError.of(p["error"]) for p in answer["partitions"] if "error" in p]
 
 
-def _outcomes(answer: dict[str, Any]) -> list[RawOutcome]:
-    outcomes: list[RawOutcome] = answer["records"]
+def _outcomes(answer: dict[str, Any]) -> Outcomes:
+    failures = _failures(answer)
+    if not failures and not answer.get("rejected"):
+        return Outcomes(answer[RAW_PLACES])
+    outcomes: list[RawOutcome] = orjson.loads(answer[RAW_PLACES])
     for r in answer.get("rejected", ()):
         outcomes[r["index"]] = RecordRejected(r["message"], r["code"], r.get("module", ""))
-    failures = _failures(answer)
     if failures:  # the records of a partition that failed have no place, and nothing else has become of them
         elsewhere = {*answer.get("dropped", ()), *(r["index"] for r in answer.get("routed", ()))}
         for i, outcome in enumerate(outcomes):
             if outcome is None and i not in elsewhere:
                 outcomes[i] = failures[0]
-    return outcomes
+    return Outcomes(outcomes)

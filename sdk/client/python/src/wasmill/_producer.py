@@ -3,14 +3,14 @@
 import asyncio
 import itertools
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from types import TracebackType
 
 from ._chunk import MAX_RECORDS, Chunk
 from ._errors import PartlyFailed, WasmillError, log
-from ._produce import RawOutcome, produce_batch
+from ._produce import Outcomes, produce_batch
 from ._records import Place, Value, encode
 from ._transport import Transport
 
@@ -142,7 +142,7 @@ class AsyncProducer:
         self._in_flight += self._waiting
         self._waiting.clear()
         self._sender, self._flushing = None, False
-        self._complete([error] * sum(len(chunk.lines) for chunk in self._in_flight))
+        self._complete(Outcomes([error] * sum(len(chunk.lines) for chunk in self._in_flight)))
 
     def _next_batch(self) -> list[Chunk]:
         batch: list[Chunk] = []
@@ -155,18 +155,18 @@ class AsyncProducer:
         self._due.clear()
         return batch
 
-    def _complete(self, outcomes: list[RawOutcome]) -> None:
+    def _complete(self, outcomes: Outcomes) -> None:
         """Ends the records in flight."""
         chunks, self._in_flight = self._in_flight, []
         self._bytes -= sum(chunk.size for chunk in chunks)
         self._room.set()
-        self._count_failures([outcome for outcome in outcomes if isinstance(outcome, Exception)])
+        self._count_failures(outcomes.errors)
         end = 0
         for chunk in chunks:
             begin, end = end, end + len(chunk.lines)
-            chunk.complete(outcomes[begin:end])
+            chunk.complete(outcomes, begin)
 
-    def _count_failures(self, errors: list[Exception]) -> None:
+    def _count_failures(self, errors: Sequence[Exception]) -> None:
         self._failures.count += len(errors)
         if errors and self._failures.first is None:
             self._failures.first = errors[0]

@@ -93,7 +93,13 @@ def encode(
     partition: int | None = None,
 ) -> bytes:
     """One line of a produce request."""
-    line = _put({}, "value", value)
+    line: dict[str, Any]
+    if type(value) is str:  # the usual cases of _put, whose call costs a twentieth of a send
+        line = {"value": value}
+    elif type(value) is bytes and value.isascii():
+        line = {"value": value.decode()}
+    else:
+        line = _put({}, "value", value)
     if key is not None:
         _put(line, "key", key)
     if headers:

@@ -309,8 +309,10 @@ class Producer:
         self._linger = linger
         self._kept = Chunk()  # the event loop gets many records at once, because waking it is expensive
         self._chunk_bytes = min(producer._batch_bytes, producer._buffer_bytes)
+        self._room = 0  # a size that _kept may reach; the buffer only drains until _kept is passed on
+        self._running = loop.surely_running
         self._closed = False
-        self._mutex = threading.Lock()  # covers _kept and _closed
+        self._mutex = threading.Lock()  # covers _kept, _room and _closed
 
     def send(
         self,
@@ -328,16 +330,23 @@ class Producer:
                 chunk = self._kept
                 index, size = len(chunk.lines), chunk.size + len(line)
                 # The first record of a chunk gets the full check, because an emulator may ignore madvise.
-                if self._closed or not (index and self._loop.surely_running[0] or self._loop.running):
-                    raise RuntimeError(_CLOSED)
-                fits = index == 0 or size <= self._chunk_bytes and index < MAX_RECORDS
-                if fits and not self._producer._lacks_room(size):
-                    if index == 0:
-                        self._pass_on_after(self._linger if size < self._chunk_bytes else 0)
+                if 0 < index < MAX_RECORDS and size <= self._room and self._running[0] or self._admit(index, size):
                     chunk.lines.append(line)
                     chunk.size = size
                     return LazyFuture(chunk, index)
             self._make_room(len(line))
+
+    def _admit(self, index: int, size: int) -> bool:
+        """Whether the kept chunk can take a record at `index`, and grow to `size`. Requires the mutex."""
+        if self._closed or not self._loop.running:
+            raise RuntimeError(_CLOSED)
+        self._room = min(self._chunk_bytes, self._producer._buffer_bytes - self._producer._bytes)
+        if index:
+            return index < MAX_RECORDS and size <= self._room
+        if self._producer._lacks_room(size):
+            return False
+        self._pass_on_after(self._linger if size < self._chunk_bytes else 0)
+        return True
 
     def _make_room(self, size: int) -> None:
         self._loop.run(self._after_kept(lambda: self._producer._wait_for_room(size), full=True))

@@ -22,6 +22,8 @@ HUNG_AFTER = 0.5  # seconds that a response must be overdue for a cancelled call
 MAX_REDIRECTS = 10
 NO_CONTENT = "204"  # as `expect`: the call has no response body
 BINARY_FETCH = "application/vnd.wasmill.fetch"  # as `expect`: the body has this media type and is returned as bytes
+RAW_PLACES = "raw_places"  # as `expect`: the array "records" of a produce response is returned unparsed, as this field
+_RECORDS_ARRAY = re.compile(rb'"records"\s*:\s*\[')  # no string can contain this, because its quotes would be escaped
 _CERTIFICATE_ALERT = re.compile(r"ALERT_(\w*CERTIFICATE|UNKNOWN_CA)")
 
 
@@ -73,6 +75,14 @@ def _origin(url: str) -> tuple[str, str]:
     return parts.scheme, parts.netloc.lower().removesuffix(":443" if parts.scheme == "https" else ":80")
 
 
+def _load(raw: bytes, expect: str) -> Any:
+    if expect == RAW_PLACES and (found := _RECORDS_ARRAY.search(raw)):
+        end = raw.index(b"]", found.end())  # a place contains no array and no text
+        body = orjson.loads(raw[: found.end()] + raw[end:])
+        return body | {RAW_PLACES: raw[found.end() - 1 : end + 1]} if isinstance(body, dict) else body
+    return (orjson if expect == "records" else json).loads(raw)  # orjson rounds the large integers of settings
+
+
 def _parse(status: int, headers: Mapping[str, str], raw: bytes, expect: str, auth: Authorization | None) -> Any:
     """The body of a broker's successful response. Raises WasmillError for anything else."""
     if status == 200 and expect == BINARY_FETCH == headers.get("Content-Type"):
@@ -80,7 +90,7 @@ def _parse(status: int, headers: Mapping[str, str], raw: bytes, expect: str, aut
     if auth and status >= 300:
         raw = auth.redact(raw)
     try:
-        body = (orjson if expect == "records" else json).loads(raw)  # orjson rounds the large integers of settings
+        body = _load(raw, expect if status < 300 else "")
     except ValueError:
         body = None
     if status == 204 and expect in ("", NO_CONTENT):
@@ -191,7 +201,7 @@ class Transport:
 
         The broker may take `wait` seconds longer than the timeout.
 
-        `expect` is a field that the response must have, NO_CONTENT or BINARY_FETCH. It tells a result from a proxy's page.
+        `expect` is a field that the response must have, or a constant above. It tells a result from a proxy's page.
         """
         sent = {**(headers or {}), **({"Content-Type": content_type} if content_type else {})}
         request = _Request(method, path, query, data, sent, wait, expect)
