@@ -117,6 +117,9 @@ func (b *binding) patchUnlessZero(s *step, from unsafe.Pointer, at int) {
 }
 
 func (s *step) isZero(from unsafe.Pointer) bool {
+	if s.typ.Kind() == reflect.String { // the most common case, without the search that NewAt makes for the pointer type
+		return *(*string)(from) == ""
+	}
 	v := reflect.NewAt(s.typ, from).Elem()
 	if v.Kind() == reflect.Slice || v.Kind() == reflect.Map {
 		return v.Len() == 0
