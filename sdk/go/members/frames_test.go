@@ -307,13 +307,42 @@ func TestFloatsConvertAsInEncodingJSON(t *testing.T) {
 	for range 50_000 {
 		text := strconv.FormatFloat(r.NormFloat64()*math.Pow10(r.IntN(16)-4), 'f', r.IntN(12), 64)
 		want, _ := strconv.ParseFloat(text, 64)
-		if got, end := shortFloat([]byte(text), 0); end != invalid && math.Float64bits(got) != math.Float64bits(want) {
-			t.Fatalf("%s is read as %v", text, got)
+		if n, places, end := shortNumber([]byte(text), 0); end != invalid && math.Float64bits(shortFloat(n, places)) != math.Float64bits(want) {
+			t.Fatalf("%s is read as %v", text, shortFloat(n, places))
 		}
-		for _, v := range []float64{want, r.NormFloat64() * math.Pow10(r.IntN(60)-30)} {
+		for _, v := range []float64{want, math.Nextafter(want, 0), r.NormFloat64() * math.Pow10(r.IntN(60)-30)} {
 			if got, want := appendFloat(nil, v, 64), marshal(t, v); !bytes.Equal(got, want) {
 				t.Fatalf("%s is written as %s", want, got)
 			}
+		}
+	}
+}
+
+func TestStringsConvertAsInEncodingJSON(t *testing.T) {
+	plan, err := Declare(`{"fields":[{"name":"s","type":"string"}]}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var frames Frames
+	for position := range 20 {
+		for _, odd := range []string{"", "\x7f", "é", "🎉", `"`, `\`, "\n", "é\t"} {
+			want := strings.Repeat("a", position) + odd + "bc"
+			frames.Reset(plan)
+			frame, err := frames.Read(marshal(t, map[string]string{"s": want}))
+			if err != nil || string(frame[slotBytes:]) != want {
+				t.Fatalf("%q is read as %q: %v", want, frame, err)
+			}
+			_, _ = frames.Read([]byte(`{}`))
+			if text, _, err := frames.Write(1, frame, 100); err != nil || !bytes.Equal(text, marshal(t, map[string]string{"s": want})) {
+				t.Fatalf("%q is written as %s: %v", want, text, err)
+			}
+			frame[slotBytes+position] = 0xff
+			if text, _, err := frames.Write(1, frame, 100); err == nil {
+				t.Fatalf("invalid UTF-8 is written as %q", text)
+			}
+		}
+		if frame, err := frames.Read([]byte(`{"s":"` + strings.Repeat("a", position) + "\xff\"}")); err == nil {
+			t.Fatalf("invalid UTF-8 is read as %q", frame)
 		}
 	}
 }

@@ -130,6 +130,21 @@ func special(b []byte, i int) int {
 	return i
 }
 
+// ascii is special, but also stops at a byte that is not ASCII. What it skips needs neither escapes nor a check of its encoding.
+func ascii(b []byte, i int) int {
+	const highs = 0x8080808080808080
+	for ; i+8 <= len(b); i += 8 {
+		w := binary.LittleEndian.Uint64(b[i : i+8 : i+8])
+		if found := specialBits(w) | w&highs; found != 0 {
+			return i + bits.TrailingZeros64(found)>>3
+		}
+	}
+	for i < len(b) && b[i]-' ' < 0x80-' ' && b[i] != '"' && b[i] != '\\' {
+		i++
+	}
+	return i
+}
+
 // specialBits is 0 if none of 8 bytes is special. Otherwise its lowest bit is in the first such byte.
 func specialBits(w uint64) uint64 {
 	const ones, highs = 0x0101010101010101, 0x8080808080808080

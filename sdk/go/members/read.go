@@ -157,12 +157,14 @@ func (r *reader) checkRequired(n *node, object uint64, end int) int {
 
 // content appends the content of the string at i to the frame.
 func (r *reader) content(n *node, i int) int {
-	b, from := r.text, len(r.frames)
-	end := special(b, i+1)
-	if at(b, end) == '"' {
-		r.frames, end = append(r.frames, b[i+1:end]...), end+1
-	} else if end = escapes(b, end); end != invalid {
-		r.frames = appendUnquoted(r.frames, b[i+1:end-1])
+	b := r.text
+	rest := ascii(b, i+1)
+	if r.frames = append(r.frames, b[i+1:rest]...); at(b, rest) == '"' {
+		return rest + 1
+	}
+	from, end := len(r.frames), escapes(b, special(b, rest))
+	if end != invalid {
+		r.frames = appendUnquoted(r.frames, b[rest:end-1])
 	}
 	return r.checkText(n, r.frames[from:], end)
 }

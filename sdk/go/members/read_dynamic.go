@@ -80,6 +80,14 @@ func (r *reader) checkType(n *node, tag byte, from, to int) int {
 }
 
 func (r *reader) dynamicNumber(i int) int {
+	switch n, places, end := shortNumber(r.text, i); {
+	case places > 0:
+		r.frames = le.AppendUint64(append(r.frames, tagFloat), math.Float64bits(shortFloat(n, places)))
+		return end
+	case end != invalid:
+		r.frames = le.AppendUint64(append(r.frames, tagInt), uint64(n))
+		return end
+	}
 	end := number(r.text, i)
 	if end == invalid {
 		return invalid
@@ -89,12 +97,7 @@ func (r *reader) dynamicNumber(i int) int {
 		r.frames = le.AppendUint64(append(r.frames, tagInt), v)
 		return end
 	}
-	v, short := shortFloat(text, 0)
-	var err error
-	if short == invalid {
-		v, err = strconv.ParseFloat(string(text), 64)
-	}
-	if err != nil || short == invalid && !bytes.ContainsAny(text, ".eE") {
+	if v, err := strconv.ParseFloat(string(text), 64); err != nil || v != 0 && !bytes.ContainsAny(text, ".eE") {
 		r.frames = append(le.AppendUint32(append(r.frames, tagText), uint32(len(text))), text...)
 	} else {
 		r.frames = le.AppendUint64(append(r.frames, tagFloat), math.Float64bits(v))

@@ -55,7 +55,7 @@ func (r *reader) object(n *node, p, i, slot, depth int) int {
 	if at(b, i) != '{' {
 		return r.mismatch(n, i, "an object")
 	}
-	object, hint, filled, hides, lacks := r.marks.newObject(), 0, 0, false, false
+	object, hint, count, filled, hides, lacks := r.marks.newObject(), 0, 0, 0, false, false
 	i, more := firstItem(b, i, '}')
 	for more {
 		name, from := r.key(i)
@@ -68,13 +68,16 @@ func (r *reader) object(n *node, p, i, slot, depth int) int {
 			child := len(r.places)
 			i = r.typed(f, i, from, slot+f.offset, depth)
 			hides, lacks = hides || r.places[child].hides, lacks || r.places[child].lacks
-			if f.fill {
+			if count++; f.fill {
 				filled++
 			}
 		}
 		i, more = nextItem(b, i, '}')
 	}
 	r.places[p].hides, r.places[p].lacks = hides, lacks || filled < n.fills
+	if count == len(n.fields) {
+		return i
+	}
 	return r.checkRequired(n, object, i)
 }
 
@@ -137,11 +140,14 @@ func (r *reader) boolean(n *node, i, slot int) int {
 }
 
 func (r *reader) integer(n *node, i, slot int) int {
-	end := number(r.text, i)
-	if end == invalid {
-		return r.mismatch(n, i, "an integer")
+	short, places, end := shortNumber(r.text, i)
+	v, ok := uint64(short), true
+	if end == invalid || places > 0 || short < 0 {
+		if end = number(r.text, i); end == invalid {
+			return r.mismatch(n, i, "an integer")
+		}
+		v, ok = parseInteger(r.text[i:end], n.kind == kindInt)
 	}
-	v, ok := parseInteger(r.text[i:end], n.kind == kindInt)
 	if !ok || !n.holds(v) {
 		least, most := n.bounds()
 		return r.fail(n.errorf("expected an integer from %d to %d, found another number", least, most))
@@ -164,7 +170,8 @@ func (n *node) holds(v uint64) bool {
 }
 
 func (r *reader) float(n *node, i, slot int) int {
-	v, end := shortFloat(r.text, i)
+	short, places, end := shortNumber(r.text, i)
+	v := shortFloat(short, places)
 	if end == invalid || n.bits == 32 {
 		end = number(r.text, i)
 		text := r.text[min(i, len(r.text)):min(end, len(r.text))]

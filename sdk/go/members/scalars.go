@@ -81,14 +81,14 @@ const shortDigits = 15
 
 var powersOfTen = [shortDigits + 1]float64{1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15}
 
-// shortFloat converts the number at i and returns the position after it, if it has at most shortDigits digits and no exponent.
-// One division then rounds correctly. For anything else, the position is invalid.
-func shortFloat(b []byte, i int) (v float64, end int) {
-	sign := 1.0
+// shortNumber returns the digits of the number at i as an integer, how many of them follow the point, and the position after it.
+// The position is invalid for -0, an exponent, more than shortDigits digits, and anything that is not a number.
+func shortNumber(b []byte, i int) (n int64, places, end int) {
+	sign := int64(1)
 	if at(b, i) == '-' {
 		sign, i = -1, i+1
 	}
-	first, n, places := i, int64(0), 0
+	first := i
 	for ; uint(i) < uint(len(b)) && b[i]-'0' <= 9; i++ {
 		n = n*10 + int64(b[i]-'0')
 	}
@@ -98,14 +98,17 @@ func shortFloat(b []byte, i int) (v float64, end int) {
 			n, places = n*10+int64(b[i]-'0'), places+1
 		}
 		if places == 0 {
-			return 0, invalid
+			return 0, 0, invalid
 		}
 	}
-	if whole == 0 || whole > 1 && b[first] == '0' || whole+places > shortDigits || at(b, i)|0x20 == 'e' {
-		return 0, invalid
+	if whole == 0 || whole > 1 && b[first] == '0' || whole+places > shortDigits || at(b, i)|0x20 == 'e' || sign < 0 && n == 0 {
+		return 0, 0, invalid
 	}
-	return sign * float64(n) / powersOfTen[places], i
+	return sign * n, places, i
 }
+
+// shortFloat converts a result of shortNumber. Both operands are exact, so the division rounds correctly.
+func shortFloat(n int64, places int) float64 { return float64(n) / powersOfTen[places] }
 
 func isNonFinite(text []byte) bool {
 	return string(text) == `"NaN"` || string(text) == `"Infinity"` || string(text) == `"-Infinity"`
@@ -113,7 +116,10 @@ func isNonFinite(text []byte) bool {
 
 // appendFloat writes the shortest form of a number, as JavaScript does. NaN and infinity become strings.
 func appendFloat(dst []byte, v float64, bits int) []byte {
-	switch size := math.Abs(v); {
+	const scale = 1e4 // amounts of money have at most four decimals
+	switch size, n := math.Abs(v), math.Round(v*scale); {
+	case bits == 64 && n != 0 && size < 1e15/scale && n/scale == v: // no other number of up to shortDigits digits is read as v
+		return appendTenThousandths(dst, int64(n))
 	case math.IsNaN(v):
 		return append(dst, `"NaN"`...)
 	case math.IsInf(v, 1):
@@ -126,6 +132,21 @@ func appendFloat(dst []byte, v float64, bits int) []byte {
 	dst = strconv.AppendFloat(dst, v, 'e', -1, bits)
 	if n := len(dst); string(dst[n-4:n-1]) == "e-0" {
 		dst = append(dst[:n-2], dst[n-1])
+	}
+	return dst
+}
+
+// appendTenThousandths writes n / 10,000 without trailing zeros.
+func appendTenThousandths(dst []byte, n int64) []byte {
+	if n < 0 {
+		dst, n = append(dst, '-'), -n
+	}
+	dst = strconv.AppendInt(dst, n/1e4, 10)
+	if rest := uint(n % 1e4); rest != 0 {
+		dst = append(dst, '.', byte('0'+rest/1000), byte('0'+rest/100%10), byte('0'+rest/10%10), byte('0'+rest%10))
+		for dst[len(dst)-1] == '0' {
+			dst = dst[:len(dst)-1]
+		}
 	}
 	return dst
 }

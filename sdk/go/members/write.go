@@ -178,6 +178,10 @@ func (w *writer) separate() {
 }
 
 func (w *writer) quote(n *node, content []byte) {
+	if ascii(content, 0) == len(content) {
+		w.out = append(append(append(w.out, '"'), content...), '"')
+		return
+	}
 	if !utf8.Valid(content) {
 		w.fail(n.errorf("it is not valid UTF-8"))
 	}
