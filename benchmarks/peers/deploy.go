@@ -55,6 +55,7 @@ type topicAdmin struct {
 
 // createTopics creates the input and output topics. With inPlace, the input topic is also the first output.
 func (d *deployment) createTopics(ctx context.Context, a topicAdmin, j job, input topic, inPlace bool) error {
+	input.compact = j.query != nil
 	topics := []topic{input}
 	if inPlace {
 		d.outputs = []string{input.name}

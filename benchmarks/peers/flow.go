@@ -16,8 +16,8 @@ import (
 // flow is a deployed job with its producer and consumers. Its turns must not overlap.
 type flow struct {
 	deployment
-	checker   *checker
-	sender    sender
+	script    script
+	senders   []sender        // for toInput and, if the table of a join changes, toTable
 	ctx       context.Context // ends with the first failure of a client or a check
 	fail      context.CancelCauseFunc
 	consumers sync.WaitGroup
@@ -25,6 +25,22 @@ type flow struct {
 	sent      int // events so far
 	next      int // events in the next turn at full speed
 }
+
+// script provides the input of a job and checks its results.
+type script interface {
+	// begin sets the missing results of a burst. The script closes b.done when none is left.
+	begin(b *burst)
+	// record returns the i-th record of a burst. It appends the value to dst, or returns nil for a tombstone.
+	record(dst []byte, b *burst, i int) (to int, key, value []byte)
+	// receive takes a record of an output topic. Calls for different topics may be concurrent.
+	receive(b *burst, output int, key, value []byte) error
+}
+
+// The topics that a script writes to.
+const (
+	toInput = iota
+	toTable
+)
 
 // burst is a range of events whose results are awaited.
 type burst struct {
@@ -41,57 +57,63 @@ func (b *burst) due(i int) time.Time { return b.began.Add(time.Duration(i) * b.i
 
 const (
 	minBurst = 10_000
+	// loadBurst is the number of rows that are inserted at once before a query is measured.
+	loadBurst = 500_000
 	// stallLimit is how long a burst may go without a result. It covers the start of a Streams application.
 	stallLimit = 2 * time.Minute
 )
 
 func startFlow(ctx context.Context, host jobHost, j job, input topic, e *events) (*flow, error) {
-	f := &flow{checker: newChecker(j.logic, e), next: minBurst}
+	f := &flow{next: minBurst}
 	f.ctx, f.fail = context.WithCancelCause(ctx)
 	f.burst.Store(&burst{})
-	if err := host.deploy(ctx, j, input, &f.deployment); err != nil {
+	if err := f.start(ctx, host, j, input, e); err != nil {
 		return nil, errors.Join(err, f.close(ctx))
-	}
-	s, err := host.sender(ctx, j, input.name, f.fail)
-	if err != nil {
-		return nil, errors.Join(err, f.close(ctx))
-	}
-	f.sender = s
-	for i, name := range f.outputs {
-		f.consumers.Go(func() {
-			f.fail(host.follow(f.ctx, name, func(key, value []byte) error { return f.receive(i, key, value) }))
-		})
 	}
 	return f, nil
 }
 
+func (f *flow) start(ctx context.Context, host jobHost, j job, input topic, e *events) error {
+	if err := host.deploy(ctx, j, input, &f.deployment); err != nil {
+		return err
+	}
+	topics, rows := []string{toInput: input.name}, 0
+	if j.query == nil {
+		f.script = newChecker(j.logic, e)
+	} else {
+		f.script, rows = newTableChecker(*j.query, j.tableRows), j.tableRows
+		if j.query.joins {
+			topics = append(topics, tableOf(f.outputs))
+		}
+	}
+	for _, name := range topics {
+		s, err := host.sender(ctx, j, name, f.fail)
+		if err != nil {
+			return err
+		}
+		f.senders = append(f.senders, s)
+	}
+	for i, name := range f.outputs {
+		f.consumers.Go(func() {
+			f.fail(host.follow(f.ctx, name, func(key, value []byte) error { return f.script.receive(f.burst.Load(), i, key, value) }))
+		})
+	}
+	for f.sent < rows {
+		if _, err := f.turn(min(loadBurst, rows-f.sent), 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (f *flow) close(ctx context.Context) (err error) {
-	if f.sender != nil {
-		err = f.sender.close(ctx)
+	for _, s := range f.senders {
+		err = errors.Join(err, s.close(ctx))
 	}
 	err = errors.Join(err, context.Cause(f.ctx))
 	f.fail(nil)
 	f.consumers.Wait()
 	return errors.Join(err, f.deployment.close(ctx))
-}
-
-func (f *flow) receive(output int, key, value []byte) error {
-	n, err := f.checker.check(output, key, value)
-	if err != nil {
-		return err
-	}
-	b := f.burst.Load()
-	i := n - b.first
-	if i < 0 || i >= b.count {
-		return fmt.Errorf("result %s belongs to event %d, which is not in flight", value, n)
-	}
-	if b.interval > 0 {
-		b.latencies[i] = time.Since(b.due(i))
-	}
-	if b.missing.Add(-1) == 0 {
-		close(b.done)
-	}
-	return nil
 }
 
 // saturate sends at full speed as many events as the previous turn would have processed in the duration.
@@ -109,7 +131,7 @@ func (f *flow) pace(rate int, duration time.Duration) (sample, error) {
 // turn measures count events, from the first send to the last checked result.
 func (f *flow) turn(count int, interval time.Duration) (sample, error) {
 	b := &burst{first: f.sent, count: count, interval: interval, done: make(chan struct{})}
-	b.missing.Store(int64(f.checker.results(b.first, count)))
+	f.script.begin(b)
 	if interval > 0 {
 		b.latencies = make([]time.Duration, count)
 	}
@@ -153,9 +175,9 @@ func (f *flow) send(b *burst) error {
 		if cap(chunk) < maxEventBytes {
 			chunk = make([]byte, 0, chunkBytes)
 		}
-		key, value := f.checker.input(chunk, b.first+i)
-		chunk = value[len(value):]
-		if err := f.sender.sendKeyed(f.ctx, key, value); err != nil {
+		to, key, value := f.script.record(chunk, b, i)
+		chunk = chunk[len(value):len(value)]
+		if err := f.senders[to].sendKeyed(f.ctx, key, value); err != nil {
 			return err
 		}
 	}
@@ -179,7 +201,7 @@ func (f *flow) await(b *burst) (peak int64, err error) {
 		if now := b.missing.Load(); now != missing {
 			missing, progressed = now, time.Now()
 		} else if time.Since(progressed) > stallLimit {
-			f.fail(fmt.Errorf("%d results are still missing after %v without progress", missing, stallLimit))
+			f.fail(fmt.Errorf("%d results are still missing or wrong after %v without progress", missing, stallLimit))
 		}
 	}
 }

@@ -101,7 +101,7 @@ func (c jobContest) measure(ctx context.Context, group []job, e *events) (r jobR
 		}
 	}
 	if !c.costs {
-		if r.saturated, err = c.method.run(saturated, ratios); err != nil || c.rate == 0 {
+		if r.saturated, err = c.method.run(saturated, ratios); err != nil || c.rate == 0 || group[0].query != nil {
 			return r, err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/wasmill/wasmill/core/record"
 	client "github.com/wasmill/wasmill/sdk/client/go"
@@ -38,8 +39,10 @@ type logic struct {
 	output func(s *shape) int
 	// result appends the expected result of event n.
 	result func(dst []byte, n int, s *shape) []byte
-	// tableRows is the size of the table that events are joined with, or 0.
+	// tableRows is the size of the table that events are joined with, or of each table of a query. It is 0 without tables.
 	tableRows int
+	// query is set if the input is a table instead of events. It replaces output and result.
+	query *query
 	// regroups moves an event's key into the field account, and gives the record the key of the next event.
 	regroups bool
 	// encoding replaces uniformJSON, unless it is nil.
@@ -60,6 +63,9 @@ var jobs = append([]job{
 	{"lookup", "left join with a table, 4 partitions", 4, record.CodecNone, joining("lookup", false)},
 	{"lookup-memory", "lookup, with the table of Streams in memory", 4, record.CodecNone, joining("lookup-memory", false)},
 	{"lookup-derived", "exactly-once left join with a table, 4 partitions", 4, record.CodecNone, joining("lookup-once", true)},
+	{"rows-filter", "exactly-once filter of a changing table, 4 partitions", 4, record.CodecNone, filteringRows},
+	{"rows-sum", "exactly-once sum of a changing table in 1,000 groups, 4 partitions", 4, record.CodecNone, summingRows},
+	{"rows-join", "exactly-once foreign-key join of two changing tables, 4 partitions", 4, record.CodecNone, joiningRows},
 	{"keyed", "keyed records, 100 partitions", 100, record.CodecNone, relaying},
 	{"keyed-synced", "keyed records, 100 partitions, and Kafka syncs too", 100, record.CodecNone, relayingSynced()},
 	{"keyed-zstd", "keyed records, 100 partitions, compressed by the producer", 100, record.CodecZstd, relaying},
@@ -139,14 +145,13 @@ func regrouping() logic {
 	return l
 }
 
-// input appends the value of event n to dst, and returns it with the record's key.
-func (c *checker) input(dst []byte, n int) (key, value []byte) {
-	e := c.events
+func (c *checker) record(dst []byte, b *burst, i int) (to int, key, value []byte) {
+	e, n := c.events, b.first+i
 	if !c.regroups {
-		return e.key(n), c.appendInput(dst, n, e.shape(n))
+		return toInput, e.key(n), c.appendInput(dst, n, e.shape(n))
 	}
 	dst = append(append(append(appendEvent(dst, n, nil), `,"account":"`...), e.key(n)...), '"')
-	return e.key(n + 1), append(dst, e.shape(n).plain...)
+	return toInput, e.key(n + 1), append(dst, e.shape(n).plain...)
 }
 
 // selectedJobs returns the jobs that match a comma-separated list of patterns. The jobs of a group differ only in
@@ -175,8 +180,8 @@ func (j job) sharesPeer(other job) bool {
 	return j.guest != "" && j.streams == other.streams && j.python == other.python
 }
 
-// checker compares the results of a job with the expected bytes, topic and order per key. Calls for different output
-// topics may be concurrent, because each key belongs to one topic.
+// checker is the script of a job on events. It compares the results with the expected bytes, topic and order per key.
+// Calls for different output topics may be concurrent, because each key belongs to one topic.
 type checker struct {
 	logic
 	events  *events
@@ -212,6 +217,26 @@ func newChecker(l logic, e *events) *checker {
 		c.fates = append(c.fates, fate{l.output(s), maphash.Bytes(c.seed, l.result(nil, n, s)[len(l.appendHead(nil, n, s)):])})
 	}
 	return c
+}
+
+func (c *checker) begin(b *burst) { b.missing.Store(int64(c.results(b.first, b.count))) }
+
+func (c *checker) receive(b *burst, output int, key, value []byte) error {
+	n, err := c.check(output, key, value)
+	if err != nil {
+		return err
+	}
+	i := n - b.first
+	if i < 0 || i >= b.count {
+		return fmt.Errorf("result %s belongs to event %d, which is not in flight", value, n)
+	}
+	if b.interval > 0 {
+		b.latencies[i] = time.Since(b.due(i))
+	}
+	if b.missing.Add(-1) == 0 {
+		close(b.done)
+	}
+	return nil
 }
 
 // check returns the number of the event that a result belongs to.

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"encoding/xml"
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
@@ -155,6 +156,72 @@ func TestJoinVisitsEveryRowAndSomeMissingKeys(t *testing.T) {
 	}
 }
 
+func TestChangesKeepTheSizeOfTheTables(t *testing.T) {
+	const rows, count = 1000, 100_000
+	d, exists, kinds := newDatabase(rows, true), map[[2]int32]bool{}, map[string]int{}
+	for id := range int32(rows) {
+		exists[[2]int32{toTable, id}] = true
+		exists[[2]int32{toInput, d.next().id}] = true
+	}
+	for range count {
+		c := d.next()
+		key, kind := [2]int32{int32(c.table), c.id}, "update"
+		if c.deletes {
+			kind = "delete"
+		} else if !exists[key] {
+			kind = "insert"
+		}
+		if row := c.appendRow(nil); !json.Valid(row) || c.deletes && !exists[key] {
+			t.Fatalf("%s of %s", kind, row)
+		}
+		exists[key] = !c.deletes
+		kinds[fmt.Sprint(kind, c.table)]++
+	}
+	for kind, want := range map[string]int{"insert0": 8182, "update0": 73_636, "delete0": 8182, "insert1": 909, "update1": 8182, "delete1": 909} {
+		if got := kinds[kind]; got < want*9/10 || got > want*11/10 {
+			t.Errorf("%s: %d of %d changes, want about %d", kind, got, count, want)
+		}
+	}
+}
+
+func TestABurstEndsOnlyWhenTheWholeTableIsRight(t *testing.T) {
+	for _, l := range []logic{filteringRows, summingRows, joiningRows} {
+		c, b := newTableChecker(*l.query, 100), &burst{count: 1000, done: make(chan struct{})}
+		c.begin(b)
+		var keys, values [][]byte
+		c.evaluate(c.database, func(key int32, value []byte) {
+			keys, values = append(keys, fmt.Append(nil, key)), append(values, slices.Clone(value))
+		})
+		receive := func(key, value []byte, missing int) {
+			t.Helper()
+			if err := c.receive(b, 0, key, value); err != nil || b.missing.Load() != int64(missing) {
+				t.Fatalf("%s: %s=%s leaves %d keys, want %d; error %v", l.streams, key, value, b.missing.Load(), missing, err)
+			}
+			ended := false
+			select {
+			case <-b.done:
+				ended = true
+			default:
+			}
+			if ended != (missing == 0) {
+				t.Fatalf("%s: with %d wrong keys, ended is %v", l.streams, missing, ended)
+			}
+		}
+		stale := fmt.Append(nil, slices.Index(c.want, 0))
+		receive(stale, values[0], len(keys)+1)
+		for i, key := range keys {
+			receive(key, values[i], len(keys)-i)
+		}
+		receive(keys[0], values[1], 2)
+		receive(keys[0], nil, 2)
+		receive(stale, nil, 1)
+		receive(keys[0], values[0], 0)
+		if err := c.receive(b, 0, []byte("ann"), values[0]); err == nil {
+			t.Errorf("%s: an unknown key is accepted", l.streams)
+		}
+	}
+}
+
 func TestJobsOnWasmill(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds and starts a broker")
@@ -200,7 +267,11 @@ func TestJobsOnWasmill(t *testing.T) {
 				j.logic = j.withTableRows(500)
 			}
 			s, err := run(host, j, j.name+"-"+name)
-			if want := newChecker(j.logic, e).results(1000, 100); err != nil || len(s.latencies) != want {
+			want := 0 // a query has no result per record
+			if j.query == nil {
+				want = newChecker(j.logic, e).results(1000, 100)
+			}
+			if err != nil || len(s.latencies) != want {
 				t.Errorf("%s over %s: %d latencies, want %d; error %v", j.name, name, len(s.latencies), want, err)
 			}
 		}

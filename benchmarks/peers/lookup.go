@@ -25,13 +25,16 @@ func joining(streams string, derived bool) logic {
 	}.withTableRows(defaultTableRows)
 }
 
-// withTableRows returns a join with a table of another size.
+// withTableRows returns a join or a query with tables of another size.
 func (l logic) withTableRows(rows int) logic {
 	l.tableRows = rows
+	if l.query != nil {
+		return l
+	}
 	l.result = func(dst []byte, n int, s *shape) []byte {
 		dst = l.appendInput(dst, n, s)
 		if id := customerOf(n, rows); id < rows {
-			dst = append(appendCustomer(append(dst[:len(dst)-1], `,"customer":`...), id), '}')
+			dst = append(appendCustomer(append(dst[:len(dst)-1], `,"customer":`...), id, 0), '}')
 		}
 		return dst
 	}
@@ -56,10 +59,10 @@ func customerOf(n, rows int) int {
 	return int(uint64(n) * prime % uint64(rows+rows/20))
 }
 
-// appendCustomer appends a row of about 55 bytes.
-func appendCustomer(dst []byte, id int) []byte {
+// appendCustomer appends a row of about 55 bytes. Each edit changes its tier.
+func appendCustomer(dst []byte, id, edits int) []byte {
 	dst = strconv.AppendInt(append(dst, `{"name":"Customer `...), int64(id), 10)
-	dst = append(append(dst, `","tier":"`...), [...]string{"basic", "silver", "gold"}[id%3]...)
+	dst = append(append(dst, `","tier":"`...), [...]string{"basic", "silver", "gold"}[(id+edits)%3]...)
 	return append(append(append(dst, `","country":"`...), [...]string{"fr", "de", "us", "jp", "br"}[id%5]...), `"}`...)
 }
 
@@ -67,7 +70,7 @@ func tableOf(outputs []string) string { return outputs[0] + "-table" }
 
 // createTable creates and fills the table of a join. It does nothing for any other job.
 func (d *deployment) createTable(ctx context.Context, host jobHost, a topicAdmin, j job, input topic) error {
-	if j.tableRows == 0 {
+	if j.tableRows == 0 || j.query != nil && !j.query.joins {
 		return nil
 	}
 	t := input
@@ -83,7 +86,7 @@ func (d *deployment) createTable(ctx context.Context, host jobHost, a topicAdmin
 		return err
 	}
 	for id := 0; id < j.tableRows && err == nil; id++ {
-		err = s.sendKeyed(filling, strconv.AppendInt(nil, int64(id), 10), appendCustomer(nil, id))
+		err = s.sendKeyed(filling, strconv.AppendInt(nil, int64(id), 10), appendCustomer(nil, id, 0))
 	}
 	return errors.Join(err, s.close(ctx), context.Cause(filling))
 }

@@ -81,7 +81,7 @@ func main() {
 	flag.StringVar(&s.flush, "flush", "fsync", "flush setting of Wasmill's topics in jobs and links: fsync, relaxed or fsync,relaxed")
 	flag.IntVar(&s.rate, "rate", 20_000, "records per second while a job's latency is measured; 0 skips that")
 	flag.BoolVar(&s.costs, "costs", false, "run jobs only at -rate, and report the CPU time, system calls and messages per 1,000 records")
-	flag.IntVar(&s.tableRows, "table-rows", defaultTableRows, "keys of the table in the lookup jobs")
+	flag.IntVar(&s.tableRows, "table-rows", defaultTableRows, "keys of each table in the lookup and rows jobs")
 	flag.BoolVar(&s.link, "link", false, "compare a link with MirrorMaker 2 instead of the workloads")
 	flag.IntVar(&s.backlog, "backlog", 200_000, "records that -link copies in each round")
 	flag.StringVar(&s.chart, "chart", "", "SVG file for a chart of the first job")
@@ -192,6 +192,9 @@ func planJobs(s settings) (func(context.Context, *contest) error, error) {
 		return nil, errors.New("-http=false leaves no side for Wasmill; add listener to -peers")
 	}
 	groups, err := selectedJobs(s.jobs)
+	if s.costs && slices.ContainsFunc(groups, func(g []job) bool { return g[0].query != nil }) {
+		return nil, errors.New("-costs cannot run the rows jobs, which are measured only at full speed")
+	}
 	return func(ctx context.Context, c *contest) error {
 		e := newEvents()
 		for i, group := range groups {

@@ -11,6 +11,7 @@ import com.google.protobuf.WireFormat;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.Properties;
@@ -26,11 +27,15 @@ import org.apache.avro.io.EncoderFactory;
 import org.apache.avro.util.Utf8;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.KafkaStreams;
+import org.apache.kafka.streams.KeyValue;
 import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.Topology;
 import org.apache.kafka.streams.kstream.GlobalKTable;
+import org.apache.kafka.streams.kstream.Grouped;
 import org.apache.kafka.streams.kstream.KStream;
+import org.apache.kafka.streams.kstream.KTable;
 import org.apache.kafka.streams.kstream.Materialized;
+import org.apache.kafka.streams.kstream.Produced;
 import org.apache.kafka.streams.processor.api.ContextualProcessor;
 import org.apache.kafka.streams.processor.api.Record;
 import org.apache.kafka.streams.state.Stores;
@@ -38,9 +43,12 @@ import org.apache.kafka.streams.state.Stores;
 /**
  * The Kafka Streams side of the benchmark jobs.
  *
- * <p>Usage: Jobs pipeline|pipeline-avro|pipeline-protobuf|total|total-avro|requests|count|regroup|lookup|lookup-memory|lookup-once BROKERS STATE_DIR INPUT OUTPUT... [SCHEMA]
+ * <p>Usage: Jobs pipeline|pipeline-avro|pipeline-protobuf|total|total-avro|requests|count|regroup|lookup|lookup-memory|lookup-once|rows-filter|rows-sum|rows-join
+ * BROKERS STATE_DIR INPUT OUTPUT... [SCHEMA]
  */
 public final class Jobs {
+    private static final byte[] PAID = "paid".getBytes(UTF_8);
+
     public static void main(String[] args) {
         String job = args[0];
         String input = args[3];
@@ -107,6 +115,23 @@ public final class Jobs {
                         .to(args[4]);
                 topology = builder.build();
             }
+            case "rows-filter", "rows-sum", "rows-join" -> {
+                config.put("processing.guarantee", "exactly_once_v2");
+                // The source topics then serve as the changelogs of their tables.
+                config.put("topology.optimization", "all");
+                StreamsBuilder builder = new StreamsBuilder();
+                KTable<byte[], byte[]> orders = builder.table(input);
+                switch (job) {
+                    case "rows-filter" -> orders.filter((key, order) -> Arrays.equals(Join.field(order, "status"), PAID))
+                            .toStream().to(args[4]);
+                    case "rows-sum" -> orders.groupBy((key, order) -> Sum.of(order), Grouped.with(Serdes.String(), Serdes.Long()))
+                            .aggregate(Sum::empty, (shop, cents, sum) -> Sum.add(sum, 1, cents), (shop, cents, sum) -> Sum.add(sum, -1, -cents))
+                            .toStream().mapValues(Sum::toJson).to(args[4], Produced.keySerde(Serdes.String()));
+                    default -> orders.join(builder.<byte[], byte[]>table(args[4] + "-table"),
+                            order -> Join.field(order, "customer_id"), Join::withCustomer).toStream().to(args[4]);
+                }
+                topology = builder.build(config);
+            }
             default -> throw new IllegalArgumentException("unknown job " + job);
         }
 
@@ -145,6 +170,48 @@ public final class Jobs {
             System.arraycopy(row, 0, out, brace + NAME.length, row.length);
             out[out.length - 1] = '}';
             return out;
+        }
+    }
+
+    /** The count and the sum of a group, as two longs. */
+    private static final class Sum {
+        private static final JsonFactory JSON = new JsonFactory();
+
+        /** Returns the shop and the amount of an order, which it parses only as far as the amount. */
+        static KeyValue<String, Long> of(byte[] order) {
+            try (JsonParser parser = JSON.createParser(order)) {
+                String shop = null;
+                parser.nextToken();
+                for (String name; (name = parser.nextFieldName()) != null; parser.skipChildren()) {
+                    parser.nextToken();
+                    if (name.equals("shop")) {
+                        shop = parser.getText();
+                    } else if (name.equals("cents")) {
+                        return KeyValue.pair(shop, parser.getLongValue());
+                    }
+                }
+                throw new IllegalArgumentException("the order has no amount");
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+
+        static byte[] empty() {
+            return new byte[2 * Long.BYTES];
+        }
+
+        static byte[] add(byte[] sum, long count, long cents) {
+            ByteBuffer old = ByteBuffer.wrap(sum);
+            return ByteBuffer.wrap(empty()).putLong(old.getLong() + count).putLong(old.getLong() + cents).array();
+        }
+
+        /** Returns what the other side writes, which is a tombstone for an empty group. */
+        static byte[] toJson(byte[] sum) {
+            ByteBuffer fields = ByteBuffer.wrap(sum);
+            long count = fields.getLong();
+            long cents = fields.getLong();
+            return count == 0 ? null : ("{\"count\":" + count + ",\"fields\":{\"cents\":{\"count\":" + count
+                    + ",\"sum\":" + cents + ",\"avg\":" + (double) cents / count + "}}}").getBytes(UTF_8);
         }
     }
 
