@@ -127,8 +127,12 @@ public final class Jobs {
                     case "rows-sum" -> orders.groupBy((key, order) -> Sum.of(order), Grouped.with(Serdes.String(), Serdes.Long()))
                             .aggregate(Sum::empty, (shop, cents, sum) -> Sum.add(sum, 1, cents), (shop, cents, sum) -> Sum.add(sum, -1, -cents))
                             .toStream().mapValues(Sum::toJson).to(args[4], Produced.keySerde(Serdes.String()));
-                    default -> orders.join(builder.<byte[], byte[]>table(args[4] + "-table"),
-                            order -> Join.field(order, "customer_id"), Join::withCustomer).toStream().to(args[4]);
+                    // A null result makes this an inner join. KTable.join of 4.4.0 keeps a stale result if an order
+                    // loses its customer and changes again before the join has responded.
+                    default -> orders.leftJoin(builder.<byte[], byte[]>table(args[4] + "-table"),
+                                    order -> Join.field(order, "customer_id"),
+                                    (order, customer) -> customer == null ? null : Join.withCustomer(order, customer))
+                            .toStream().to(args[4]);
                 }
                 topology = builder.build(config);
             }
