@@ -3,11 +3,10 @@
 package plugins_test
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"testing"
 
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/sdk/conformance"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
@@ -19,7 +18,7 @@ func TestOnlyTheFaultOfALateRecordIsLate(t *testing.T) {
 	p.configure(config)
 	p.step(record.Record{Key: []byte("a"), Value: []byte(`{"n":1}`), Timestamp: 65})
 	stage := pipeline.StageSpec{
-		Module: "aggregate", Version: 1, Hash: fmt.Sprintf("%x", sha256.Sum256(wasm)), Config: []byte(config),
+		Module: "aggregate", Version: 1, Hash: conformance.Hash(wasm), Config: []byte(config),
 		OnError: abi.OnErrorDrop, ClosesWindows: true, Counters: []string{"late"},
 	}
 	spec := pipeline.Spec{Name: "test", Topic: "test", Place: abi.PlaceDerivation, Stages: []pipeline.StageSpec{stage}}

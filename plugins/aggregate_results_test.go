@@ -3,13 +3,12 @@
 package plugins_test
 
 import (
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/sdk/conformance"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
@@ -23,7 +22,7 @@ func TestAggregatePausesWithoutADeadLetterOfTheResult(t *testing.T) {
 			p.state.Table.Stage("aggregate").Put([]byte("a@0/60"), []byte("damaged"), 0)
 		}
 		stage := pipeline.StageSpec{
-			Module: "aggregate", Version: 1, Hash: fmt.Sprintf("%x", sha256.Sum256(wasm)), Config: []byte(noGrace),
+			Module: "aggregate", Version: 1, Hash: conformance.Hash(wasm), Config: []byte(noGrace),
 			OnError: abi.OnErrorDeadLetter, DeadLetterTopic: "letters", ClosesWindows: true,
 		}
 		spec := pipeline.Spec{Name: "test", Topic: "test", Place: abi.PlaceDerivation, Stages: []pipeline.StageSpec{stage}}

@@ -4,7 +4,6 @@ package plugins_test
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/plugins"
+	"github.com/wasmill/wasmill/sdk/conformance"
 	"github.com/wasmill/wasmill/wasm/engine"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
@@ -86,7 +86,7 @@ func TestMetricsCapabilityIsOptional(t *testing.T) {
 		}
 		compile := func(granted ...string) (*pipeline.Pipeline, error) {
 			return pipeline.Compile(t.Context(), e, oneModule(module), pipeline.Spec{Stages: []pipeline.StageSpec{{
-				Module: name, Hash: fmt.Sprintf("%x", sha256.Sum256(module)), Capabilities: granted,
+				Module: name, Hash: conformance.Hash(module), Capabilities: granted,
 				Config: []byte(`{"replacement":"-","` + setting + `":["m"]}`),
 			}}})
 		}

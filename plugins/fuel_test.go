@@ -4,7 +4,6 @@ package plugins_test
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/wasmill/wasmill/sdk/conformance"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/engine"
 	"github.com/wasmill/wasmill/wasm/pipeline"
@@ -32,7 +32,7 @@ func (s moduleSource) Get(context.Context, string) ([]byte, error) { return s, n
 func fuel(t *testing.T, name, config string, values []string) int64 {
 	t.Helper()
 	wasm := moduleOf(t, name)
-	stage := pipeline.StageSpec{Module: name, Version: 1, Hash: fmt.Sprintf("%x", sha256.Sum256(wasm)), Config: json.RawMessage(config)}
+	stage := pipeline.StageSpec{Module: name, Version: 1, Hash: conformance.Hash(wasm), Config: json.RawMessage(config)}
 	spec := pipeline.Spec{Name: "test", Topic: "test", Place: abi.PlaceWrite, Stages: []pipeline.StageSpec{stage}}
 	p, err := pipeline.Compile(t.Context(), shared, moduleSource(wasm), spec)
 	if err != nil {

@@ -4,7 +4,6 @@ package plugins_test
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/sdk/conformance"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 	"github.com/wasmill/wasmill/wasm/state"
@@ -98,7 +98,7 @@ func (h *joinRun) set(c joining) {
 	h.t.Helper()
 	wasm := moduleOf(h.t, "join")
 	stage := pipeline.StageSpec{
-		Module: "join", Version: 1, Hash: fmt.Sprintf("%x", sha256.Sum256(wasm)), Config: json.RawMessage(c.config()),
+		Module: "join", Version: 1, Hash: conformance.Hash(wasm), Config: json.RawMessage(c.config()),
 		Counters: []string{"matched", "unmatched", "late"},
 	}
 	spec := pipeline.Spec{Name: "test", Topic: "a", Place: abi.PlaceDerivation, Stages: []pipeline.StageSpec{stage}}

@@ -3,7 +3,6 @@
 package plugins_test
 
 import (
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -67,7 +66,7 @@ func TestStatelessPluginsMatchAnySpellingOfAKey(t *testing.T) {
 func keyJoin(t *testing.T, inputs string) func(a, b record.Record) (keys []string) {
 	wasm := moduleOf(t, "join")
 	config := json.RawMessage(`{"within":"1s","inputs":` + inputs + `}`)
-	stage := pipeline.StageSpec{Module: "join", Version: 1, Hash: fmt.Sprintf("%x", sha256.Sum256(wasm)), Config: config}
+	stage := pipeline.StageSpec{Module: "join", Version: 1, Hash: conformance.Hash(wasm), Config: config}
 	spec := pipeline.Spec{Name: "test", Topic: "a", Place: abi.PlaceDerivation, Stages: []pipeline.StageSpec{stage}}
 	p, err := pipeline.Compile(t.Context(), shared, moduleSource(wasm), spec)
 	if err != nil {

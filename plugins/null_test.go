@@ -4,7 +4,6 @@ package plugins_test
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/plugins"
+	"github.com/wasmill/wasmill/sdk/conformance"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
@@ -112,7 +112,7 @@ func TestSampledViewDoesNotDependOnTheFetch(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hash := fmt.Sprintf("%x", sha256.Sum256(module))
+	hash := conformance.Hash(module)
 	view, err := pipeline.Compile(t.Context(), shared, oneModule(module), pipeline.Spec{
 		Name: "v", Topic: "t", Place: abi.PlaceView,
 		Stages: []pipeline.StageSpec{{Module: "sample", Version: 1, Hash: hash, Config: []byte(`{"percent":50}`)}},

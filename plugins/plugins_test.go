@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/wasmill/wasmill/core/record"
@@ -73,8 +74,14 @@ func load(t testing.TB, name, config string) *conformance.Guest {
 	return g
 }
 
+var modules sync.Map // the results of moduleOf, by name
+
+// moduleOf returns bytes that all tests share.
 func moduleOf(t testing.TB, name string) []byte {
 	t.Helper()
+	if wasm, ok := modules.Load(name); ok {
+		return wasm.([]byte)
+	}
 	wasm, err := plugins.Module(name)
 	if dir := os.Getenv("PLUGINS"); dir != "" { // those that build.sh has just made
 		wasm, err = os.ReadFile(filepath.Join(dir, name+".wasm"))
@@ -82,6 +89,7 @@ func moduleOf(t testing.TB, name string) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
+	modules.Store(name, wasm)
 	return wasm
 }
 

@@ -5,7 +5,6 @@ package plugins_test
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -15,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/sdk/conformance"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 	"github.com/wasmill/wasmill/wasm/state"
@@ -66,7 +66,7 @@ func (w *twins) compile(plugin string, stages ...pipeline.StageSpec) {
 	w.t.Helper()
 	wasm := moduleOf(w.t, plugin)
 	for i := range stages {
-		stages[i].Module, stages[i].Hash, stages[i].OptionalCodec = plugin, fmt.Sprintf("%x", sha256.Sum256(wasm)), w.codec
+		stages[i].Module, stages[i].Hash, stages[i].OptionalCodec = plugin, conformance.Hash(wasm), w.codec
 	}
 	for i := range w.stages {
 		p, err := pipeline.Compile(w.t.Context(), shared, moduleSource(wasm), pipeline.Spec{Name: "test", Topic: w.topic, Place: abi.PlaceDerivation, Stages: stages})

@@ -3,7 +3,6 @@
 package plugins_test
 
 import (
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -13,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/sdk/conformance"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 	"github.com/wasmill/wasmill/wasm/state"
@@ -44,7 +44,7 @@ func (p *partition) configure(config string) {
 			p.t.Fatal(err)
 		}
 	}
-	stage := pipeline.StageSpec{Module: p.plugin, Version: 1, Hash: fmt.Sprintf("%x", sha256.Sum256(wasm)), Config: json.RawMessage(config)}
+	stage := pipeline.StageSpec{Module: p.plugin, Version: 1, Hash: conformance.Hash(wasm), Config: json.RawMessage(config)}
 	stage.Limits.FuelPerRecord = p.fuel
 	spec := pipeline.Spec{Name: "test", Topic: "test", Place: abi.PlaceDerivation, Stages: []pipeline.StageSpec{stage}}
 	if p.pipeline, err = pipeline.Compile(p.t.Context(), shared, moduleSource(wasm), spec); err != nil {

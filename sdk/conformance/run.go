@@ -5,8 +5,6 @@ package conformance
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"testing"
 
@@ -56,8 +54,7 @@ func LoadInto(t testing.TB, e *engine.Engine, wasm []byte, config string) (*Gues
 }
 
 func loadAt(t testing.TB, e *engine.Engine, place abi.Place, wasm []byte, config string) (*Guest, error) {
-	sum := sha256.Sum256(wasm)
-	stage := pipeline.StageSpec{Module: "guest", Version: 1, Hash: hex.EncodeToString(sum[:]), Config: json.RawMessage(config)}
+	stage := pipeline.StageSpec{Module: "guest", Version: 1, Hash: Hash(wasm), Config: json.RawMessage(config)}
 	g := &Guest{t: t, tables: &tables{rows: map[string]map[string]string{}}}
 	var settings struct{ Table string }
 	if json.Unmarshal(stage.Config, &settings) == nil && settings.Table != "" {
