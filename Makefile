@@ -333,8 +333,11 @@ ci-kafka: test-binary librdkafka
 ci-kafka-faults: test-binary librdkafka
 	$(WITH_KAFKA) $(GOTEST) -count=1 -timeout 30m -run '^Test(KafkaTransactionFaults|LateEndIsCaught)$$' ./tests/crash
 
+# Only the packages that declare these tests are linked.
+CI_SLOW := $(CI_BUILDS)|$(CI_LARGE)
+CI_SLOW_FILES = $(shell git grep -lE '$(subst ^,^func ,$(subst $$,\b,$(CI_SLOW)))' -- '*_test.go')
 ci-slow: test-binary
-	$(WITH_BINARY) $(GO) test $(GOTESTFLAGS) -count=1 -timeout 30m -run '$(CI_BUILDS)|$(CI_LARGE)' ./cmd/internal/dist ./tests/...
+	$(WITH_BINARY) $(GO) test $(GOTESTFLAGS) -count=1 -timeout 30m -run '$(CI_SLOW)' $(sort $(dir $(CI_SLOW_FILES:%=./%)))
 
 ci-crash:
 	$(MAKE) crash CRASH='$(CI_LOOPS)' CRASH_PACKAGES=./tests/crash ROUNDS=10
