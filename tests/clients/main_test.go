@@ -3,11 +3,12 @@
 // Package clients is the conformance suite of the Go, Python and TypeScript clients. Each scenario is written once. It
 // sends jobs to a driver, whose client reaches a real broker through a fault-injecting proxy.
 //
-// The Go driver always runs. WASMILL_CLIENTS adds others: a comma-separated list of python, python-async and ts.
+// WASMILL_CLIENTS selects the drivers: a comma-separated list of go (the default), python, python-async and ts.
 // The test.sh of each client installs what its drivers need and runs them.
 package clients
 
 import (
+	"cmp"
 	"os"
 	"strings"
 	"testing"
@@ -37,7 +38,7 @@ func eachDriver(t *testing.T, f func(t *testing.T, driver string)) {
 		t.Skip("starts broker processes")
 	}
 	t.Parallel()
-	for _, name := range strings.Fields("go " + strings.ReplaceAll(os.Getenv("WASMILL_CLIENTS"), ",", " ")) {
+	for _, name := range strings.Split(cmp.Or(os.Getenv("WASMILL_CLIENTS"), "go"), ",") {
 		t.Run(name, func(t *testing.T) { f(t, name) })
 	}
 }
