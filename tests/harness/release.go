@@ -6,12 +6,29 @@ import (
 	"bytes"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 )
 
-// Release builds the binary of an earlier commit, without the race detector. It skips the test if the checkout has no
-// history, as in a shallow clone.
+// releases has the binaries that Release has built, by commit.
+var releases = struct {
+	sync.Mutex
+	binaries map[string]string
+}{binaries: map[string]string{}}
+
+// Release builds the binary of an earlier commit, without the race detector, once for all tests of a package. It skips the
+// test if the checkout has no history, as in a shallow clone.
 func Release(tb testing.TB, commit string) (bin string) {
+	tb.Helper()
+	releases.Lock()
+	defer releases.Unlock()
+	if releases.binaries[commit] == "" {
+		releases.binaries[commit] = buildRelease(tb, commit)
+	}
+	return releases.binaries[commit]
+}
+
+func buildRelease(tb testing.TB, commit string) (bin string) {
 	tb.Helper()
 	root, err := moduleRoot()
 	if err != nil {
@@ -22,7 +39,7 @@ func Release(tb testing.TB, commit string) (bin string) {
 		tb.Skipf("git archive %s: %v; fetch the repository's history to run this test", commit, err)
 	}
 	dir := tb.TempDir()
-	bin = filepath.Join(dir, "wasmill")
+	bin = filepath.Join(Must(workDir())(tb), commit, "wasmill")
 	unpack := exec.Command("tar", "-xf", "-")
 	unpack.Stdin = bytes.NewReader(sources)
 	build := exec.Command("go", "build", "-ldflags=-w -X main.version="+commit, "-o", bin, "./cmd/wasmill")
