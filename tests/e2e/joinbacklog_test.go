@@ -18,10 +18,10 @@ var backlogPad = strings.Repeat("x", 4<<10)
 // backlogOf returns the records of a and their partners in b, with some fillers that have no join key after each partner.
 func backlogOf(pairs int64, fillers int) (as, bs []event) {
 	for n := range pairs {
-		as = append(as, event{0, 1000 * (1 + n), "", fmt.Sprintf(`{"id":%d,"pad":%q}`, n, backlogPad)})
+		as = append(as, event{0, 1000 * (1 + n), "", fmt.Sprintf(`{"id":%d,"pad":"%s"}`, n, backlogPad)})
 		bs = append(bs, event{0, 1000 * (1 + n), "", fmt.Sprintf(`{"ref":%d}`, n)})
 		for range fillers {
-			bs = append(bs, event{0, 1000 * (1 + n), "", fmt.Sprintf(`{"pad":%q}`, backlogPad)})
+			bs = append(bs, event{0, 1000 * (1 + n), "", fmt.Sprintf(`{"pad":"%s"}`, backlogPad)})
 		}
 	}
 	return as, bs
