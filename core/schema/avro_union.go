@@ -13,7 +13,7 @@ var errUnclearBranch = errors.New("it fits several branches of a union, and the 
 	unclearRemedy)
 
 const unclearRemedy = "with declared fields, return the origins of elements; " +
-	"otherwise leave an identifying field unchanged, or change the list and its elements in separate stages"
+	"otherwise keep the order of the list, and leave an identifying field unchanged or change the list and its elements in separate stages"
 
 // hasTwins reports whether two branches of a union can have the same JSON.
 func (t *avroType) hasTwins() bool {
@@ -156,7 +156,7 @@ func (t *avroType) reinterprets(branch *avroType, v jsondoc.Value) bool {
 
 // traced writes the children of an array or a map whose values contain unions with twins.
 func (w *avroWriter) traced(t *avroType, v, old jsondoc.Value) error {
-	origins := w.links.Origins(v, old, w.branchesOf, &w.steps)
+	origins := w.links.Origins(v, old, jsondoc.Hidden{Class: w.branchesOf, Confusable: w.confusable}, &w.steps)
 	if w.steps < 0 {
 		return errAmbiguous
 	}
@@ -182,6 +182,32 @@ func (w *avroWriter) branchesOf(old jsondoc.Origin) (hash uint64) {
 		}
 	}
 	return hash
+}
+
+// confusable reports whether two parts of the original have, in the same place, objects of different types with the same names.
+// The branch of a scalar does not count, because it rightly moves with its value.
+func (w *avroWriter) confusable(a, b jsondoc.Value) bool {
+	if !w.types[a.Index].ambiguous && w.types[a.Index] == w.types[b.Index] || !(a.Is('{') && b.Is('{') || a.Is('[') && b.Is('[')) {
+		return false
+	}
+	these, those := slices.Collect(a.Children), slices.Collect(b.Children)
+	if a.Is('{') && w.types[a.Index] != w.types[b.Index] {
+		return slices.Equal(sortedKeys(these), sortedKeys(those))
+	}
+	for i := range min(len(these), len(those)) {
+		if w.confusable(these[i], those[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+func sortedKeys(members []jsondoc.Value) (keys []string) {
+	for _, member := range members {
+		keys = append(keys, string(member.RawKey()))
+	}
+	slices.Sort(keys)
+	return keys
 }
 
 // fromAny writes a value that comes from one of several origins, provided that the choice makes no difference.

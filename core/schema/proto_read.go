@@ -104,8 +104,10 @@ func (f *protoFormat) choose(
 }
 
 // hasUnknown reports whether a message, or one inside it, has a field that the schema does not declare.
-func hasUnknown(m protoreflect.Message) bool {
-	found := len(m.GetUnknown()) > 0
+func hasUnknown(m protoreflect.Message) bool { return len(m.GetUnknown()) > 0 || hasUnknownWithin(m) }
+
+// hasUnknownWithin is hasUnknown for the submessages.
+func hasUnknownWithin(m protoreflect.Message) (found bool) {
 	for fd, v := range m.Range {
 		switch {
 		case fd.IsMap() && fd.MapValue().Message() != nil:

@@ -218,17 +218,25 @@ func TestUnknownFieldsFollowTheirElement(t *testing.T) {
 	s := compiled(t, Protobuf, `syntax = "proto3"; message M { repeated L l = 1; } message L { string a = 1; string b = 2; }`)
 	line := func(a, b string) string { return "\x0a\x09\x0a\x01" + a + "\x12\x01" + b + "\x1a\x01" + a }
 	for text, want := range map[string]string{
-		`{"l":[{"a":"2","b":"*"}]}`:                   line("2", "*"),
-		`{"l":[{"a":"2","b":"*"},{"a":"1","b":"*"}]}`: line("2", "*") + line("1", "*"),
+		`{"l":[{"a":"2","b":"*"}]}`:                             line("2", "*"),
+		`{"l":[{"a":"1","b":"*"},{"a":"2","b":"*"}]}`:           line("1", "*") + line("2", "*"),
+		`{"l":[{"a":"3"},{"a":"1","b":"x"},{"a":"2","b":"y"}]}`: "\x0a\x03\x0a\x013" + line("1", "x") + line("2", "y"),
 	} {
 		got, err := s.Encode(new(Scratch), nil, []byte(text), framed("\x00"+line("1", "x")+line("2", "y")))
 		if err != nil || !bytes.Equal(got, framed("\x00"+want)) {
 			t.Errorf("%s: %q, %v", text, got, err)
 		}
 	}
-	_, err := s.Encode(new(Scratch), nil, []byte(`{"l":[{"a":"*","b":"*"}]}`), framed("\x00"+line("1", "x")+line("2", "y")))
-	if !errors.Is(err, errUnclearElement) {
-		t.Errorf("an element of unknown origin: %v", err)
+	const swapped = `{"l":[{"a":"2","b":"x"},{"a":"1","b":"x"}]}`
+	for _, text := range []string{`{"l":[{"a":"*","b":"*"}]}`, swapped} {
+		if _, err := s.Encode(new(Scratch), nil, []byte(text), framed("\x00"+line("1", "x")+line("2", "x"))); !errors.Is(err, errUnclearElement) {
+			t.Errorf("%s has elements of unknown origin: %v", text, err)
+		}
+	}
+	alike := func(a string) string { return strings.TrimSuffix(line(a, "x"), a) + "u" }
+	got, err := s.Encode(new(Scratch), nil, []byte(swapped), framed("\x00"+alike("1")+alike("2")))
+	if err != nil || !bytes.Equal(got, framed("\x00"+alike("2")+alike("1"))) {
+		t.Errorf("elements with the same unknown fields: %q, %v", got, err)
 	}
 }
 

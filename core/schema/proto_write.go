@@ -194,17 +194,24 @@ func (e protoEditor) fillList(fd protoreflect.FieldDescriptor, list, was protore
 func (e protoEditor) elementPairs(
 	fd protoreflect.FieldDescriptor, was protoreflect.List, v, old jsondoc.Value,
 ) (iter.Seq2[jsondoc.Value, jsondoc.Origin], error) {
-	classes := map[int]uint64{}
+	classes, byUnknown := map[int]uint64{}, map[string]uint64{}
 	for i := 0; fd.Message() != nil && old.Exists() && i < was.Len(); i++ {
-		if hasUnknown(was.Get(i).Message()) {
+		element := was.Get(i).Message()
+		if unknown := string(element.GetUnknown()); hasUnknownWithin(element) {
 			classes[i] = uint64(i) + 1
+		} else if unknown != "" {
+			byUnknown[unknown] = cmp.Or(byUnknown[unknown], uint64(i)+1)
+			classes[i] = byUnknown[unknown]
 		}
 	}
 	if len(classes) == 0 {
 		return v.Pairs(old), nil
 	}
 	steps := 1<<16 + 16*(len(v.Raw())+len(old.Raw()))
-	origins := e.links.Origins(v, old, func(o jsondoc.Origin) uint64 { return classes[o.Position] }, &steps)
+	origins := e.links.Origins(v, old, jsondoc.Hidden{
+		Class:      func(o jsondoc.Origin) uint64 { return classes[o.Position] },
+		Confusable: func(_, _ jsondoc.Value) bool { return true }, // they have the same type
+	}, &steps)
 	if steps < 0 || slices.ContainsFunc(origins, func(of []jsondoc.Origin) bool { return len(of) > 1 }) {
 		return nil, errUnclearElement
 	}

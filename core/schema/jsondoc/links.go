@@ -80,15 +80,15 @@ func (l *Links) Same(v, old Value) bool {
 
 // Origins is v.Origins, except that it lists none for a child that has an Origin, and does not judge an element by its text if the
 // module could have told its origin. A zero Origin in a list means that the element can also be new.
-func (l *Links) Origins(v, old Value, class func(Origin) uint64, steps *int) [][]Origin {
+func (l *Links) Origins(v, old Value, hidden Hidden, steps *int) [][]Origin {
 	if l == nil {
-		return v.Origins(old, class, steps)
+		return v.Origins(old, hidden, steps)
 	}
 	children := slices.Collect(v.Children)
 	isGuessed := func(child Value) bool { return l.of(child) == opaque || l.of(child) < 0 && v.Is('{') }
 	origins := make([][]Origin, len(children))
 	if slices.ContainsFunc(children, isGuessed) {
-		origins = v.Origins(old, class, steps)
+		origins = v.Origins(old, hidden, steps)
 	}
 	for i, child := range children {
 		if !isGuessed(child) {
@@ -96,14 +96,14 @@ func (l *Links) Origins(v, old Value, class func(Origin) uint64, steps *int) [][
 		}
 	}
 	if slices.ContainsFunc(children, l.Unassigned) {
-		l.assign(origins, children, old, class)
+		l.assign(origins, children, old, hidden)
 	}
 	return origins
 }
 
 // assign lists the origins of the unassigned elements. One that is unchanged in its position stays there, unless the array has
 // shrunk. Each other one can be any object that is left.
-func (l *Links) assign(origins [][]Origin, elements []Value, old Value, class func(Origin) uint64) {
+func (l *Links) assign(origins [][]Origin, elements []Value, old Value, hidden Hidden) {
 	olds, claimed := slices.Collect(old.Children), map[Value]bool{}
 	for _, element := range elements {
 		claimed[l.Origin(element)] = true
@@ -118,7 +118,7 @@ func (l *Links) assign(origins [][]Origin, elements []Value, old Value, class fu
 			open = append(open, i)
 		}
 	}
-	t := tracer{class: class}
+	t := tracer{Hidden: hidden}
 	for at, o := range olds {
 		if t.old = append(t.old, Origin{o, at}); o.Is('{') && !claimed[o] {
 			free = append(free, at)
@@ -128,7 +128,7 @@ func (l *Links) assign(origins [][]Origin, elements []Value, old Value, class fu
 	for _, at := range t.distinct(free) {
 		candidates = append(candidates, t.old[at])
 	}
-	if len(open) > len(free) && slices.ContainsFunc(candidates, func(o Origin) bool { return class(o) != 0 }) {
+	if len(open) > len(free) && slices.ContainsFunc(candidates, func(o Origin) bool { return hidden.Class(o) != 0 }) {
 		candidates = append(candidates, Origin{})
 	}
 	for _, i := range open {

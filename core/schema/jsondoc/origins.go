@@ -8,11 +8,19 @@ import (
 // MaxOrigins bounds the origins of one child. A list of this length may be incomplete.
 const MaxOrigins = 32
 
+// Hidden describes what the children of a value have beyond their text.
+type Hidden struct {
+	// Class is equal for children that do not differ in it.
+	Class func(Origin) uint64
+	// Confusable reports whether two children of different classes would look reordered after an exchange of their values.
+	Confusable func(a, b Value) bool
+}
+
 // Origins returns, for each child of v, the children of old that it can have been made from. Unlike Pairs, it follows
 // children that were both changed and moved, and it does not guess: a child has several origins if the texts do not
 // tell which is right, and none if it is new. Only one origin of each class is listed. The work is subtracted from
 // steps, and the result is void if they become negative.
-func (v Value) Origins(old Value, class func(Origin) uint64, steps *int) [][]Origin {
+func (v Value) Origins(old Value, hidden Hidden, steps *int) [][]Origin {
 	var olds []Origin
 	byKey := map[string]int{}
 	for child := range old.Children {
@@ -22,7 +30,7 @@ func (v Value) Origins(old Value, class func(Origin) uint64, steps *int) [][]Ori
 		olds = append(olds, Origin{child, len(olds)})
 	}
 	origins, taken := make([][]Origin, v.Len()), make([]bool, len(olds))
-	t := tracer{class: class, steps: steps}
+	t := tracer{Hidden: hidden, steps: steps, isOrdered: v.Is('[')}
 	var open []int // the positions of t.made
 	for i, child := range slices.Collect(v.Children) {
 		if at, ok := byKey[string(child.RawKey())]; ok {
@@ -41,10 +49,11 @@ func (v Value) Origins(old Value, class func(Origin) uint64, steps *int) [][]Ori
 // tracer matches the values of a list with those of its earlier version. A feature is evidence of an origin unless it has
 // become more frequent, as a mask does.
 type tracer struct {
-	made  []Value
-	old   []Origin
-	class func(Origin) uint64
-	steps *int
+	Hidden
+	made      []Value
+	old       []Origin
+	isOrdered bool // the values are the elements of an array
+	steps     *int
 
 	holders map[uint64][]int // the positions in old that have a feature, ascending
 	uses    map[uint64]int   // how many values of made have it
@@ -83,7 +92,7 @@ func (t *tracer) features(v Value) []feature {
 			walk(child, mix(path, child.RawKey()))
 		}
 	}
-	walk(v, 2)
+	walk(v, mix(2, nil)) // a small seed would give 1 the hash that 2 has as a whole
 	slices.SortFunc(list[1:], func(a, b feature) int { return cmp.Compare(a.hash, b.hash) })
 	return list[:1+len(slices.Compact(list[1:]))]
 }
@@ -147,13 +156,63 @@ func (t *tracer) match(void func(feature) bool) (found [][]int, inPlace bool) {
 		inPlace = inPlace && (possible || s.blind)
 	}
 	if !inPlace {
-		return t.eliminate(of, groups), false
+		if found = t.eliminate(of, groups); t.isOrdered && !keepsOrder(of) {
+			t.addRivals(of, found)
+		}
+		return found, false
 	}
 	found = make([][]int, len(of))
 	for i := range found {
 		found[i] = []int{i}
 	}
 	return found, true
+}
+
+// keepsOrder reports whether the evidence can be explained without a reordering.
+func keepsOrder(of []*suspects) bool {
+	last := -1
+	for _, s := range of {
+		if s.blind || len(s.old) == 0 || len(s.old) == 1 && s.old[0] == last {
+			continue
+		}
+		next, _ := slices.BinarySearch(s.old, last+1)
+		if next == len(s.old) {
+			return false
+		}
+		last = s.old[next]
+	}
+	return true
+}
+
+// addRivals gives each value that seems to have moved a second origin, if it can also have got its content from a value of another
+// class. No text tells a reordering from such an exchange.
+func (t *tracer) addRivals(of []*suspects, found [][]int) {
+	stays := func(i int) bool {
+		_, possible := slices.BinarySearch(of[min(i, len(of)-1)].old, i)
+		return possible && len(t.made) == len(t.old)
+	}
+	var rivals []int // one of each class
+	seen := map[uint64]bool{}
+	for at := range t.old {
+		if class := t.classOf(at); !stays(at) && !seen[class] {
+			rivals, seen[class] = append(rivals, at), true
+		}
+	}
+	for i, positions := range found {
+		if stays(i) || len(positions) == 0 {
+			continue
+		}
+		for _, at := range rivals {
+			first := t.old[positions[0]].Value
+			if *t.steps -= first.Count(); *t.steps < 0 {
+				return
+			}
+			if t.classOf(at) != t.classOf(positions[0]) && t.Confusable(first, t.old[at].Value) {
+				found[i] = t.distinct(append(slices.Clip(positions), at))
+				break
+			}
+		}
+	}
 }
 
 // gather returns the suspects of each value of made, and the distinct ones.
@@ -252,13 +311,17 @@ func (t *tracer) eliminate(of, groups []*suspects) [][]int {
 
 // distinct returns the first position of each class.
 func (t *tracer) distinct(positions []int) (kept []int) {
-	for _, o := range t.old[len(t.classes):] {
-		t.classes = append(t.classes, t.class(o))
-	}
 	for _, at := range positions {
-		if len(kept) < MaxOrigins && !slices.ContainsFunc(kept, func(k int) bool { return t.classes[k] == t.classes[at] }) {
+		if len(kept) < MaxOrigins && !slices.ContainsFunc(kept, func(k int) bool { return t.classOf(k) == t.classOf(at) }) {
 			kept = append(kept, at)
 		}
 	}
 	return kept
+}
+
+func (t *tracer) classOf(position int) uint64 {
+	for _, o := range t.old[len(t.classes):] {
+		t.classes = append(t.classes, t.Class(o))
+	}
+	return t.classes[position]
 }
