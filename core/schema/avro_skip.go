@@ -3,6 +3,7 @@ package schema
 import (
 	"encoding/binary"
 	"math"
+	"math/bits"
 	"unicode/utf8"
 
 	"github.com/wasmill/wasmill/core/schema/jsondoc"
@@ -93,8 +94,8 @@ func (k *avroSkipper) value(t *avroType, depth int) bool {
 	}
 }
 
-// fields skips those of a record. ends, unless it is nil, gets the offset after each. Short strings and small integers, which
-// are most fields, take no call.
+// fields skips those of a record. ends, unless it is nil, gets the offset after each. Short strings, small integers and
+// timestamps, which are most fields, take no call.
 func (k *avroSkipper) fields(fields []avroField, depth int, ends []int32) bool {
 	in, at, budget := k.in, k.at, k.budget
 	for i := range fields {
@@ -107,6 +108,8 @@ func (k *avroSkipper) fields(fields []avroField, depth int, ends []int32) bool {
 			at, budget = end, budget-valueBytes
 		case (t.kind == avroLong || t.kind == avroInt) && first < 0x80:
 			at, budget = at+1, budget-valueBytes
+		case t.kind == avroLong && at+8 <= len(in) && lastBytes(in[at:]) != 0:
+			at, budget = at+1+bits.TrailingZeros64(lastBytes(in[at:]))/8, budget-valueBytes
 		default:
 			if k.at, k.budget = at, budget; !k.value(t, depth) {
 				return false
@@ -120,6 +123,9 @@ func (k *avroSkipper) fields(fields []avroField, depth int, ends []int32) bool {
 	k.at, k.budget = at, budget
 	return budget >= 0
 }
+
+// lastBytes marks those of the first eight bytes that can end a varint.
+func lastBytes(b []byte) uint64 { return ^binary.LittleEndian.Uint64(b) & 0x8080808080808080 }
 
 func (k *avroSkipper) collection(t *avroType, depth int) bool {
 	for {

@@ -5,7 +5,7 @@ import "slices"
 // Field is a declared field that is bound to a type of a binary format. The zero Field is undeclared.
 type Field struct {
 	node  *node
-	head  []byte // what precedes a member in a dynamic frame
+	head  []byte // what precedes a member in a dynamic frame, or the empty slot of a typed element
 	hides bool   // it is an object with undeclared members
 }
 
@@ -48,7 +48,7 @@ func (f *Field) Members(names []string) (fields []Field, ok bool) {
 // Element binds f to an array, and returns the Field of its elements. It is false if no array fits the declaration.
 func (f *Field) Element() (_ Field, ok bool) {
 	if f.node.kind == kindArray {
-		return Field{node: f.node.of}, true
+		return Field{node: f.node.of, head: make([]byte, f.node.of.size)}, true
 	}
 	return Field{node: f.node}, f.node.kind == kindDynamic
 }

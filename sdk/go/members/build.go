@@ -66,13 +66,13 @@ func (b *Builder) End(top *Container, value []byte, complete bool) []byte {
 
 // next prepares for the next member or element of a container, and returns its slot in a typed frame.
 func (b *Builder) next(in *Container, f *Field) (slot int) {
-	switch in.count++; {
-	case f.node.kind == kindDynamic:
+	if in.count++; in.isArray {
+		slot = len(b.slots)
+		b.slots = append(b.slots, f.head...)
+		return slot
+	}
+	if len(f.head) > 0 {
 		b.frames = append(b.frames, f.head...)
-		return 0
-	case in.isArray:
-		b.slots = extend(b.slots, f.node.size)
-		return len(b.slots) - f.node.size
 	}
 	return in.slot + f.node.offset
 }
@@ -138,19 +138,27 @@ func (b *Builder) Add(in *Container, f *Field, v *Scalar) (ok bool) {
 	case v.Kind == Text:
 		ok = b.parse(n, slot, v.Bytes)
 	case n.kind == kindDynamic:
-		b.enter(n, slot, false)
+		r.enter(n, 0, 0)
+		r.places[p].at = int32(len(r.frames) - r.start)
 		b.tagged(v)
 		ok = true
+	case v.Kind == Null:
+		b.enter(n, slot, true)
+		r.places[p].lacks, ok = n.fill, !r.full() // its slot can be large
+		r.inherit(in.place, p)
 	default:
-		_, slot = b.enter(n, slot, v.Kind == Null)
-		ok = b.typed(n, slot, v)
+		if r.enter(n, 0, 0); n.optional {
+			r.slots[slot], slot = 1, slot+slotBytes
+		}
+		if ok = v.Kind == Float; ok {
+			le.PutUint64(r.slots[slot:], v.Bits)
+		} else {
+			ok = b.typed(n, slot, v)
+		}
 	}
 	at := &r.places[p]
-	at.key, at.from, at.to, at.next = v.ID, v.From, v.To, int32(p+1-r.first)
-	if v.Kind == Null {
-		at.key, at.lacks = ^v.ID, n.fill
-		r.inherit(in.place, p)
-		return !r.full() // a null can have a large slot
+	if at.key, at.from, at.to, at.next = v.ID, v.From, v.To, int32(p+1-r.first); v.Kind == Null {
+		at.key = ^v.ID
 	}
 	return ok
 }
@@ -166,8 +174,6 @@ func (b *Builder) parse(n *node, slot int, text []byte) bool {
 func (b *Builder) typed(n *node, slot int, v *Scalar) bool {
 	bits := v.Bits
 	switch {
-	case v.Kind == Null:
-		return true
 	case v.Kind == String:
 		(*reader)(b).setRange(slot, len(b.frames), len(v.Bytes))
 		b.frames = append(b.frames, v.Bytes...)
