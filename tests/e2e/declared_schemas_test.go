@@ -27,7 +27,8 @@ const edits = {
   push(v) { v.items.push({p: 3}); },
   rebuild(v) { v.items = v.items.map(item => ({p: 3 - item.p})); },
   nan(v) { v.y = 0 / 0; },
-  copy(v) { v.y = v.x; },
+  infinity(v) { v.y = -1 / 0; },
+  word(v) { v.y = "NaN"; },
 };
 export function each(v, out, record) {
   edits[record.key](v);
@@ -95,6 +96,8 @@ func schemaEdits(register func(subject string, language sr.SchemaType, text stri
 		parts  = register("parts", sr.TypeAvro, named("R", `{"name":"n","type":"int"},{"name":"parts","type":{"type":"array","items":`+twins("n")+`}}`))
 		lists  = register("lists", sr.TypeProtobuf, `syntax="proto3"; message R { repeated I items=1; I first=2; I last=3; } message I { int32 p=1; }`) + "\x00"
 		floats = register("floats", sr.TypeAvro, named("R", `{"name":"x","type":"float"},{"name":"y","type":"float"}`))
+		text   = register("text", sr.TypeAvro, named("R", `{"name":"y","type":"string"}`))
+		label  = register("label", sr.TypeProtobuf, `syntax="proto3"; message R { string y=1; }`) + "\x00"
 		object = register("object", sr.TypeJSON, `{"type":"object"}`)
 		nulls  = register("nulls", sr.TypeAvro, named("R", `{"name":"n","type":["null","int"]},{"name":"note","type":["null","string"]},
 			{"name":"inner","type":["null",`+named("I", `{"name":"n","type":"int"}`)+`]}`))
@@ -138,7 +141,14 @@ func schemaEdits(register func(subject string, language sr.SchemaType, text stri
 		{decode, "nan", object + `{}`, "", "cannot hold the number NaN"},
 		{"edit,encode=json", "nan", floats + zero + zero, "", "cannot hold the number NaN"},
 		{"edit,encode=json", "nan", `{"y":"NaN"}`, "", "cannot hold the number NaN"},
-		{"edit,encode=json", "copy", floats + nan + zero, `{"x":"NaN","y":"NaN"}`, ""},
+		{"edit,encode=json", "nan", floats + nan + zero, "", "cannot hold the number NaN"},
+		{"edit,encode=json", "word", floats + nan + zero, `{"x":"NaN","y":"NaN"}`, ""},
+		{decode, "infinity", floats + nan + zero, floats + nan + "\x00\x00\x80\xff", ""},
+		{decode, "nan", text + "\x00", "", "not a valid string"},
+		{decode, "infinity", text + "\x00", "", "not a valid string"},
+		{decode, "word", text + "\x00", text + "\x06NaN", ""},
+		{decode, "nan", label, "", "not a valid string"},
+		{"edit,encode=prune:subject:text", "nan", floats + zero + zero, "", "not a valid string"},
 		{"edit,encode=subject:object", "nan", floats + zero + zero, "", "cannot hold the number NaN"},
 		{"edit,encode=subject:floats", "nan", `{"x":0}`, floats + zero + nan, ""},
 

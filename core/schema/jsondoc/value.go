@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/wasmill/wasmill/sdk/go/members"
 )
 
 // Value is a node of a Doc. The zero Value stands for one that is absent.
@@ -74,8 +76,14 @@ func (v Value) RawKey() []byte {
 // Key returns the name of a member.
 func (v Value) Key() ([]byte, bool) { return unquote(v.RawKey()) }
 
-// Text returns the content of a string.
-func (v Value) Text() ([]byte, bool) { return unquote(v.Raw()) }
+// Text returns the content of a string, unless that stands for a float that a module has written.
+func (v Value) Text() ([]byte, bool) {
+	switch string(v.Raw()) {
+	case members.NaN, members.Infinity, members.MinusInfinity:
+		return nil, false
+	}
+	return unquote(v.Raw())
+}
 
 // ReadString returns the content and the length of the string with which text begins.
 func ReadString(text []byte) (content []byte, length int, ok bool) {
@@ -134,11 +142,11 @@ func (v Value) integer() string {
 // Float returns a number, or one of the strings of AppendFloat.
 func (v Value) Float(bits int) (float64, bool) {
 	switch string(v.Raw()) {
-	case `"NaN"`:
+	case `"NaN"`, members.NaN:
 		return math.NaN(), true
-	case `"Infinity"`:
+	case `"Infinity"`, members.Infinity:
 		return math.Inf(1), true
-	case `"-Infinity"`:
+	case `"-Infinity"`, members.MinusInfinity:
 		return math.Inf(-1), true
 	}
 	f, err := strconv.ParseFloat(string(v.Raw()), bits)
@@ -153,11 +161,11 @@ func (v Value) tree(text string) any {
 	span := v.doc.Nodes[v.Index].Span
 	switch text[span.From] {
 	case '{':
-		members := make(map[string]any, v.Len())
+		object := make(map[string]any, v.Len())
 		for child := range v.Children {
-			members[v.doc.content(text, v.doc.Nodes[child.Index].Key)] = child.tree(text)
+			object[v.doc.content(text, v.doc.Nodes[child.Index].Key)] = child.tree(text)
 		}
-		return members
+		return object
 	case '[':
 		elements := make([]any, 0, v.Len())
 		for child := range v.Children {

@@ -114,18 +114,20 @@ func isNonFinite(text []byte) bool {
 	return string(text) == `"NaN"` || string(text) == `"Infinity"` || string(text) == `"-Infinity"`
 }
 
-// appendFloat writes the shortest form of a number, as JavaScript does. NaN and infinity become strings.
+// The JSON that Frames.Write makes of floats that are not finite. No encoder spells a string with these escapes, so that the
+// conversion to a schema can refuse such a float for a string field.
+const (
+	NaN           = `"\u004Ea\u004e"`
+	Infinity      = `"I\u006Efi\u006eity"`
+	MinusInfinity = `"-I\u006Efi\u006eity"`
+)
+
+// appendFloat writes the shortest form of a finite number, as JavaScript does.
 func appendFloat(dst []byte, v float64, bits int) []byte {
 	const scale = 1e4 // amounts of money have at most four decimals
 	switch size, n := math.Abs(v), math.Round(v*scale); {
 	case bits == 64 && n != 0 && size < 1e15/scale && n/scale == v: // no other number of up to shortDigits digits is read as v
 		return appendTenThousandths(dst, int64(n))
-	case math.IsNaN(v):
-		return append(dst, `"NaN"`...)
-	case math.IsInf(v, 1):
-		return append(dst, `"Infinity"`...)
-	case math.IsInf(v, -1):
-		return append(dst, `"-Infinity"`...)
 	case size == 0 || size >= 1e-6 && size < 1e21:
 		return strconv.AppendFloat(dst, v, 'f', -1, bits)
 	}

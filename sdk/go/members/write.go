@@ -44,7 +44,6 @@ type writer struct {
 	changes []Scalar // see Frames.Changes
 
 	fractions map[uint64][]byte // see restoreDigits; nil until it is needed
-	nonFinite map[string]bool   // the NaNs and infinities of the input; likewise
 }
 
 func (w *writer) reset() {
@@ -59,7 +58,7 @@ func (w *writer) reset() {
 
 func (w *writer) write(made []byte, limit int) (text []byte, same bool, err error) {
 	w.made, w.reads, w.out, w.limit, w.copied, w.err = made, readsPerByte*len(made), w.out[:0], limit, 0, nil
-	w.items, w.entries, w.fractions, w.nonFinite = w.items[:0], w.entries[:0], nil, nil
+	w.items, w.entries, w.fractions = w.items[:0], w.entries[:0], nil
 	w.spend(len(w.text))
 	switch root := w.plan.root; {
 	case !w.ok():
@@ -192,25 +191,23 @@ func (w *writer) float(n *node, v float64, bits int) {
 	if bits == 32 {
 		v = float64(float32(v))
 	}
-	start := len(w.out)
-	w.out = appendFloat(w.out, v, bits)
-	if (math.IsNaN(v) || math.IsInf(v, 0)) && (w.schemas == nil || !w.schemas.HoldsNonFinite() && !w.hasRead(w.out[start:])) {
+	switch {
+	case math.Abs(v) <= math.MaxFloat64:
+		w.out = appendFloat(w.out, v, bits)
+	case w.schemas == nil || !w.schemas.HoldsNonFinite():
 		w.fail(n.errorf("JSON cannot hold the number %v", v))
+	case v > 0:
+		w.out = append(w.out, Infinity...)
+	case v < 0:
+		w.out = append(w.out, MinusInfinity...)
+	default:
+		w.out = append(w.out, NaN...)
 	}
 }
 
-// hasRead reports whether the module has got the string of a NaN or an infinity as a number.
-func (w *writer) hasRead(text []byte) bool {
-	if w.nonFinite == nil {
-		w.nonFinite = map[string]bool{}
-		for _, at := range w.places {
-			n, value := w.plan.nodes[at.node], w.text[at.from:at.to]
-			if isNonFinite(value) && (n.kind == kindFloat || n.kind == kindDynamic && w.frame[at.at] == tagFloat) {
-				w.nonFinite[string(value)] = true
-			}
-		}
-	}
-	return w.nonFinite[string(text)]
+// bothNaN reports whether two floats are NaN. A module need not preserve the bits of one.
+func bothNaN(a, b []byte) bool {
+	return math.IsNaN(math.Float64frombits(le.Uint64(a))) && math.IsNaN(math.Float64frombits(le.Uint64(b)))
 }
 
 // json writes JSON text from the module.

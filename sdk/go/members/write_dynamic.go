@@ -169,6 +169,7 @@ func (w *writer) sameScalar(p int32, made int) bool {
 	old, now := w.frame[given:scalarEnd(w.frame, given)], w.made[made:scalarEnd(w.made, made)]
 	switch {
 	case old[0] == now[0]: // see repeats
+		return old[0] == tagFloat && bothNaN(old[1:], now[1:])
 	case now[0] == tagText:
 		return bytes.Equal(now[5:], w.text[w.places[p].from:w.places[p].to])
 	case now[0] == tagInt && old[0] == tagFloat:

@@ -33,7 +33,7 @@ func (w *writer) change(n *node, p int32, given, made int) {
 		w.changeMap(n, p, made)
 	default:
 		old, data := w.data(n, w.frame, given), w.data(n, w.made, made)
-		if !bytes.Equal(old, data) {
+		if !bytes.Equal(old, data) && (n.kind != kindFloat || !bothNaN(old, data)) {
 			w.cut(p)
 			w.scalar(n, data, first)
 		}
