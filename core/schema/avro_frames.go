@@ -155,7 +155,7 @@ func (f *Framer) Splice(dst, value []byte, changes []members.Scalar) []byte {
 		if room -= len(c.Bytes); room < 0 {
 			return nil
 		}
-		b, ok := f.scalars[c.ID], false
+		b := f.scalars[c.ID]
 		t := b.avroType
 		if dst, copied = append(dst, value[copied:c.From]...), c.To; b.union != nil {
 			branch := b.branchFor(c)
@@ -164,6 +164,7 @@ func (f *Framer) Splice(dst, value []byte, changes []members.Scalar) []byte {
 			}
 			dst, t = binary.AppendVarint(dst, int64(branch)), b.union.branches[branch]
 		}
+		var ok bool
 		if dst, ok = t.appendScalar(dst, c); !ok {
 			return nil
 		}
