@@ -45,6 +45,9 @@ var eachCalls = []call{
 		anyIs(`{"a":"1970-01-01T00:00:00.000Z","b":[null,null,null],"5":true,"d":{"e":null}}`)},
 	{`o.any = [JSON.rawJSON("19.990000000000000001"), JSON.rawJSON("1.50")]; out.keep()`, anyIs(`[19.990000000000000001,1.50]`)},
 	{`const a = o.any = [{toJSON() { a.length = 0; o.any = 0; return 1 }}, {}]; out.keep()`, anyIs(`[1,null]`)},
+	{`o.any = []; out.keep(); Array.prototype.toJSON = () => 1; delete o.items; delete o.user; out.keep(); delete Array.prototype.toJSON`,
+		anyIs("[]") + ` {"id":1234567890123456789,"any":1}`},
+	{`o.any = ["😀"[1] + "é山" + "😀😀".slice(0, 3), "\u07ff\u0800\uffff"]; out.keep()`, anyIs("[\"\uFFFDé山😀\uFFFD\",\"\u07ff\u0800\uffff\"]")},
 	{`Object.defineProperty(o.user, "mail", {get: () => "got"}); out.keep()`, changedOrder(`é\u0040x`, `got`)},
 	{`o.any = "a1".match(/(\d)/); out.keep()`, anyIs(`["1","1"]`)},
 	{`o.items.n = "***"; out.keep()`, "error: the script set 'n' on an array"},
@@ -158,6 +161,22 @@ func TestEachReadsWhatJSONParseReads(t *testing.T) {
 		got := g.Run(record.Record{Key: []byte(value), Value: []byte(`{"v":` + value + `}`)})
 		if got.Verdicts[0].Kind != pipeline.Kept {
 			t.Errorf("%s: %+v, records %+v", value, got.Verdicts, got.Own)
+		}
+	}
+}
+
+// TestEachConvertsText puts characters of each size at each position of the words and blocks in which the engine copies text.
+func TestEachConvertsText(t *testing.T) {
+	g, err := conformance.Load(t, module(t, `export const paths = ["in", "out"];
+		export function each(o, out, r) { o.out = o.in === r.key && o.in; out.keep() }`), `{}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, characters := range []string{"", "\u0080", "ÿé", "Ā", "\u07ff", "\u0800", "\uffff", "😀", "é山\U0010ffff", strings.Repeat("é", 3000)} {
+		for i := range 35 * 18 {
+			text := strings.Repeat("a", i/18) + characters + strings.Repeat("z", i%18)
+			got := g.Run(record.Record{Key: []byte(text), Value: []byte(`{"in":"` + text + `"}`)})
+			call{text, `{"in":"` + text + `","out":"` + text + `"}`}.check(t, got)
 		}
 	}
 }

@@ -57,6 +57,7 @@ static_assert(offsetof(JSMallocBlockHeader, ref_count) == HEAP_HEADER - sizeof(i
 #include "json_read.h"
 #include "json_write.h"
 
+#include "builtins.h"
 #include "frames_read.h"
 #include "frames_write.h"
 #include "opcodes.h"

@@ -15,8 +15,10 @@ static JSValue take_array(frame_reader *r, const uint8_t *p);
 static force_inline uint32_t frame_u32(const uint8_t *p) { return (uint32_t)json_load(p); }
 
 static force_inline JSValue take_string(JSContext *ctx, const uint8_t *p, uint32_t length) {
+    enum { SHORT_BYTES = 4096 };
     JSValue ascii = make_ascii((const char *)p, length);
-    return JS_IsUndefined(ascii) ? JS_NewStringLen(ctx, (const char *)p, length) : ascii;
+    if (!JS_IsUndefined(ascii)) return ascii;
+    return length <= SHORT_BYTES ? decode_valid(p, length) : JS_NewStringLen(ctx, (const char *)p, length);
 }
 
 /* take_digits converts a number that a double may not hold. Like record.json(), it remembers the digits. */
@@ -62,6 +64,7 @@ static no_inline JSValue take_array(frame_reader *r, const uint8_t *p) {
 typedef struct {
     JSAtom key;
     JSObject *within;
+    JSShape *from, *to; /* references to the latest shapes of its object, without and with it */
 } frame_member;
 
 static frame_member frame_members[FRAME_NAME_IDS + 1];
@@ -81,7 +84,7 @@ static no_inline JSAtom take_key(JSContext *ctx, JSObject *names, const uint8_t 
     uint32_t id = frame_u32(p);
     JSAtom key = take_name(ctx, p);
     if (id == 0) return key;
-    frame_members[id] = (frame_member){key, names_within(ctx, names, key)};
+    frame_members[id] = (frame_member){.key = key, .within = names_within(ctx, names, key)};
     frame_ids[key % countof(frame_ids)] = (typeof(*frame_ids)){key, id};
     return key;
 }
@@ -123,7 +126,17 @@ static no_inline JSValue take_whole_object(frame_reader *r, const uint8_t *p) {
     return object;
 }
 
-/* take_object follows the cached shapes as far as they lead, and only then creates the object. */
+static no_inline bool find_transition(JSRuntime *rt, frame_member *member, JSShape *from) {
+    JSShape *to = next_shape(from, member->key, JS_PROP_C_W_E);
+    if (to == NULL) return false;
+    js_free_shape_null(rt, member->from);
+    js_free_shape_null(rt, member->to);
+    member->from = js_dup_shape(from), member->to = js_dup_shape(to);
+    return true;
+}
+
+/* take_object follows the cached shapes as far as they lead, and only then creates the object. The previous member keeps the
+ * shape alive: no other member of the object, or below it, has the same id. */
 static no_inline JSValue take_object(frame_reader *r, const uint8_t *p) {
     r = COVER(r);
     JSObject *names = r->names;
@@ -131,19 +144,17 @@ static no_inline JSValue take_object(frame_reader *r, const uint8_t *p) {
     uint64_t header = json_load(p);
     uint32_t count = (uint32_t)(header >> 32), room = min_uint32(count, MAX_CACHED_PROPERTIES) + JS_PROP_INITIAL_SIZE, i = 0;
     JSProperty *properties = heap_malloc(room * sizeof(JSProperty));
-    JSShape *shape = js_dup_shape(plain_shape);
+    JSShape *shape = plain_shape;
     for (r->at = p += 8; i < count; p = r->at) {
         uint64_t head = json_load(p);
         frame_member *member = COVER(&frame_members[(uint32_t)head]);
-        JSShape *next = next_shape(shape, member->key, JS_PROP_C_W_E);
-        if (next == NULL) break;
-        JS_REF_COUNT(shape)--; /* the cache has another, until a nested object evicts it */
-        shape = js_dup_shape(next);
+        if (unlikely(member->from != shape) && !find_transition(r->ctx->rt, member, shape)) break;
+        shape = member->to;
         r->names = member->within;
         properties[i++].u.value = take_value(r, p + 8 + (uint32_t)(head >> 32));
     }
     if (unlikely((uint32_t)shape->prop_size > room)) properties = heap_realloc(properties, shape->prop_size * sizeof(JSProperty));
-    JSObject *object = make_object(r->ctx->rt, shape, JS_CLASS_OBJECT, properties);
+    JSObject *object = make_object(r->ctx->rt, js_dup_shape(shape), JS_CLASS_OBJECT, properties);
     if (i < count) take_members(r, object, names, count - i);
     set_mark(object, (frame_mark){(uint32_t)header, frame_number, names});
     r->names = names; /* for the next element of an array */

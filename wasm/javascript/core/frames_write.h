@@ -11,7 +11,9 @@ static JSObject *plain_prototypes[2];
 
 static void find_plain_prototypes(JSContext *ctx) {
     JSObject *array = JS_VALUE_GET_OBJ(ctx->class_proto[JS_CLASS_ARRAY]), *object = array->shape->proto;
-    bool plain = !may_have_to_json(array); /* this covers its own prototype */
+    if (!to_json_added && object == plain_prototypes[0]) return;
+    to_json_added = object != plain_shape->proto; /* any other object could get another prototype */
+    bool plain = !may_have_to_json(array);        /* this covers its own prototype */
     plain_prototypes[0] = plain ? object : NULL;
     plain_prototypes[1] = plain ? array : NULL;
 }
@@ -30,30 +32,37 @@ static force_inline uint8_t *put_tagged(json_writer *w, uint8_t *at, uint8_t tag
 static no_inline uint8_t *put_characters(json_writer *w, uint8_t *at, JSString *s) {
     if ((at = reserve(w, at, 3 * (size_t)s->len)) == NULL) return NULL;
     uint8_t *to = at + 4;
-    for (int i = 0; i < (int)s->len;) {
-        uint32_t c = (uint32_t)string_getc(s, &i);
-        to += utf8_encode(to, is_surrogate(c) ? 0xFFFD : c);
+    bool wide = s->is_wide_char;
+    for (const uint8_t *from = strv(s), *end = from + (s->len << wide); from < end;) {
+        uint64_t word = json_load(from);
+        uint32_t c = wide ? (uint16_t)word : (uint8_t)word, size = 1;
+        if (c < 0x80) {
+            if (!wide) size = ascii_bytes(word) < (uint32_t)(end - from) ? ascii_bytes(word) : (uint32_t)(end - from);
+            json_store(to, word);
+            from += size << wide, to += size;
+        } else if (c < 0x800) {
+            json_store(to, 0x80C0 | c >> 6 | (c & 0x3F) << 8);
+            from += 1 << wide, to += 2;
+        } else if (c >> 11 != 0xD800 >> 11) {
+            json_store(to, 0x8080E0 | c >> 12 | (c >> 6 & 0x3F) << 8 | (c & 0x3F) << 16);
+            from += 2, to += 3;
+        } else {
+            bool is_pair = is_hi_surrogate(c) && end - from >= 4 && is_lo_surrogate((uint16_t)(word >> 16));
+            to += utf8_encode(to, is_pair ? from_surrogate(c, (uint16_t)(word >> 16)) : 0xFFFD);
+            from += is_pair ? 4 : 2;
+        }
     }
     frame_store32(at, (uint32_t)(to - at - 4));
     return to;
 }
 
 /* put_text writes prefix_size bytes of a prefix, the length of a string, and its UTF-8. */
-static force_inline uint8_t *put_text(json_writer *w, uint8_t *at, uint32_t prefix, size_t prefix_size, JSString *s) {
-    uint32_t length = s->len, i = 0;
-    if ((at = reserve(w, at, length)) == NULL) return NULL;
+with_simd static no_inline uint8_t *put_text(json_writer *w, uint8_t *at, uint32_t prefix, size_t prefix_size, JSString *s) {
+    uint32_t length = s->len;
+    if ((at = reserve(w, at, length + 8)) == NULL) return NULL;
     frame_store32(at, prefix);
     at += prefix_size;
-    if (s->is_wide_char) return put_characters(w, at, s);
-    const uint8_t *from = str8(s);
-    uint64_t bits = 0;
-    for (; i + 8 <= length; i += 8) {
-        bits |= json_load(from + i);
-        json_store(at + 4 + i, json_load(from + i));
-    }
-    uint64_t last = first_bytes(json_load(from + i), length - i);
-    if ((bits | last) & EACH_BYTE(0x80)) return put_characters(w, at, s);
-    json_store(at + 4 + i, last);
+    if (s->is_wide_char || !copy_blocks(at + 4, str8(s), length)) return put_characters(w, at, s);
     frame_store32(at, length);
     return at + 4 + length;
 }
@@ -68,7 +77,7 @@ static no_inline uint8_t *put_converted(json_writer *w, uint8_t *at, uint32_t pr
 }
 
 static no_inline uint8_t *put_double(json_writer *w, uint8_t *at, double value) {
-    const char *exact = numbers_text(value);
+    const char *exact = numbers_newest == NULL ? NULL : numbers_text(value);
     if (exact != NULL) return put_converted(w, at, FRAME_JSON, 1, JS_NewString(w->ctx, exact));
     if (fabs(value) < 0x1p53 && value == (double)(int64_t)value)
         return put_tagged(w, at, FRAME_INTEGER, (uint64_t)(int64_t)value, 8);
@@ -78,6 +87,7 @@ static no_inline uint8_t *put_double(json_writer *w, uint8_t *at, double value) 
 static force_inline uint8_t *put_value(json_writer *w, uint8_t *at, JSValueConst value) {
     if (JS_VALUE_GET_TAG(value) == JS_TAG_INT) return put_tagged(w, at, FRAME_INTEGER, (uint64_t)(int64_t)JS_VALUE_GET_INT(value), 8);
     if (JS_TAG_IS_FLOAT64(JS_VALUE_GET_TAG(value))) return put_double(w, at, JS_VALUE_GET_FLOAT64(value));
+    if (JS_VALUE_GET_TAG(value) == JS_TAG_STRING) return put_text(w, at, FRAME_STRING, 1, JS_VALUE_GET_STRING(value));
     return JS_IsObject(value) ? put_container(w, at, JS_VALUE_GET_OBJ(value), 0, false) : put_other(w, at, value);
 }
 
@@ -209,7 +219,6 @@ static no_inline uint8_t *put_container(json_writer *w, uint8_t *at, JSObject *o
 
 static no_inline uint8_t *put_other(json_writer *w, uint8_t *at, JSValueConst value) {
     int tag = JS_VALUE_GET_TAG(value);
-    if (tag == JS_TAG_STRING) return put_text(w, at, FRAME_STRING, 1, JS_VALUE_GET_STRING(value));
     if (tag == JS_TAG_BOOL) return put_tagged(w, at, JS_VALUE_GET_BOOL(value) ? FRAME_TRUE : FRAME_FALSE, 0, 0);
     if (tag == JS_TAG_STRING_ROPE) return put_converted(w, at, FRAME_STRING, 1, js_dup(value));
     if (JS_IsBigInt(value)) return put_converted(w, at, FRAME_JSON, 1, js_dup(value));

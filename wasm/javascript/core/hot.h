@@ -29,6 +29,9 @@
 /* is_natural reports whether a value is an integer that is not negative. The bits of the value are then that integer. */
 static force_inline bool is_natural(JSValueConst v) { return v <= INT32_MAX; }
 
+/* NUMBER converts a value that is an integer or a float. */
+#define NUMBER(v) (JS_VALUE_GET_TAG(v) == JS_TAG_INT ? JS_VALUE_GET_INT(v) : JS_VALUE_GET_FLOAT64(v))
+
 static void free_within(JSValue v, int depth); /* objects.h */
 
 /* release is JS_FreeValue. The reference count ends the header of a block, as engine.c asserts. */

@@ -15,8 +15,8 @@
 enum { BUCKETS = 4096, EXACT_DIGITS = NUMBERS_EXACT_DIGITS };
 #define FIRST_UNSAFE 0x1p53
 
-typedef struct entry {
-    struct entry *older, *same_value_hash, *same_text_hash;
+typedef struct numbers_entry {
+    struct numbers_entry *older, *same_value_hash, *same_text_hash;
     double value;
     double beyond[2]; /* where the search for a free double continues, toward and away from zero */
     uint32_t text_hash;
@@ -24,7 +24,8 @@ typedef struct entry {
     char text[];
 } entry;
 
-static entry *by_value[BUCKETS], *by_text[BUCKETS], *newest;
+static entry *by_value[BUCKETS], *by_text[BUCKETS];
+entry *numbers_newest;
 
 static uint32_t hash_value(double value) {
     uint64_t bits;
@@ -90,11 +91,11 @@ static bool remember(const char *text, size_t length, double *value) {
     entry *e = malloc(sizeof *e + length + 1);
     if (e == NULL) return false;
     uint32_t value_hash = hash_value(*value);
-    *e = (entry){newest, by_value[value_hash], by_text[text_hash], *value,
+    *e = (entry){numbers_newest, by_value[value_hash], by_text[text_hash], *value,
                  {nextafter(*value, 0), nextafter(*value, 2 * *value)}, text_hash, false};
     memcpy(e->text, text, length);
     e->text[length] = 0;
-    newest = by_value[value_hash] = by_text[text_hash] = e;
+    numbers_newest = by_value[value_hash] = by_text[text_hash] = e;
     return true;
 }
 
@@ -110,7 +111,7 @@ bool numbers_parse(const char *start, const char *end, double *value) {
 }
 
 const char *numbers_text(double value) {
-    entry *e = newest == NULL ? NULL : find_value(value);
+    entry *e = numbers_newest == NULL ? NULL : find_value(value);
     return e == NULL || e->text[0] == 0 ? NULL : e->text;
 }
 
@@ -145,15 +146,15 @@ size_t numbers_format(double value, char *text) {
 }
 
 void numbers_settle(void) {
-    for (entry *e = newest; e != NULL; e = e->older) e->settled = true;
+    for (entry *e = numbers_newest; e != NULL; e = e->older) e->settled = true;
 }
 
 void numbers_reset(void) {
-    while (newest != NULL && !newest->settled) {
-        entry *e = newest;
+    while (numbers_newest != NULL && !numbers_newest->settled) {
+        entry *e = numbers_newest;
         by_value[hash_value(e->value)] = e->same_value_hash;
         by_text[e->text_hash] = e->same_text_hash;
-        newest = e->older;
+        numbers_newest = e->older;
         free(e);
     }
 }

@@ -12,6 +12,9 @@ extern const double numbers_powers[NUMBERS_EXACT_DIGITS + 1];
  * returns false when out of memory. */
 bool numbers_parse(const char *start, const char *end, double *value);
 
+/* numbers_newest is NULL if no text is remembered, which is the usual case. */
+extern struct numbers_entry *numbers_newest;
+
 /* numbers_text returns the text that a number was parsed from, or NULL. */
 const char *numbers_text(double value);
 

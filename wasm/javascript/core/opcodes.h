@@ -31,7 +31,10 @@ static force_inline JSShapeProperty *find_and_hint(JSProperty **property, JSObje
 /* find_member also searches the prototypes. It returns NULL if there is no member with a plain value. */
 static no_inline JSValue *find_member(JSValueConst target, JSAtom key, const uint8_t *pc) {
     if (__JS_AtomIsTaggedInt(key)) return NULL;
-    if (JS_VALUE_GET_TAG(target) == JS_TAG_STRING && key != JS_ATOM_length) target = engine_context->class_proto[JS_CLASS_STRING];
+    if (JS_VALUE_GET_TAG(target) == JS_TAG_STRING && key != JS_ATOM_length) {
+        JSValue *method = hinted_member(target = engine_context->class_proto[JS_CLASS_STRING], key, pc, JS_PROP_TMASK, 0);
+        if (method != NULL) return method;
+    }
     for (JSObject *object = object_or_null(target); object != NULL; object = object->shape->proto) {
         JSProperty *property;
         JSShapeProperty *name = find_and_hint(&property, object, key, pc);
@@ -84,7 +87,8 @@ static force_inline JSValue *element_of(JSValueConst target, JSValueConst index)
 
 /* call_native calls callee[0] with the arguments behind it. Unless that throws, it frees them all. */
 static no_inline JSValue call_native(JSValue *callee, JSValueConst this, int argc) {
-    JSValue result = js_call_c_function(engine_context, callee[0], this, argc, callee + 1, 0);
+    JSValue result = call_builtin(JS_VALUE_GET_OBJ(callee[0]), this, argc, callee + 1);
+    if (JS_IsUninitialized(result)) result = js_call_c_function(engine_context, callee[0], this, argc, callee + 1, 0);
     if (JS_IsException(result)) return result;
     for (int i = 0; i <= argc; i++) release(callee[i]);
     return result;
@@ -109,9 +113,6 @@ static force_inline bool are_identical(JSValueConst a, JSValueConst b) {
     bool by_bits = JS_VALUE_IS_BOTH_INT(a, b) || JS_IsObject(b) || JS_IsBool(b) || JS_IsNull(b) || JS_IsUndefined(b);
     return by_bits ? a == b : js_strict_eq(engine_context, a, b);
 }
-
-/* NUMBER converts a value that is an integer or a float. */
-#define NUMBER(v) (JS_VALUE_GET_TAG(v) == JS_TAG_INT ? JS_VALUE_GET_INT(v) : JS_VALUE_GET_FLOAT64(v))
 
 /* stack points below the operands, because an offset in WebAssembly cannot be negative. */
 #define THIRD stack[0]

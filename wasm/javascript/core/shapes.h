@@ -6,6 +6,9 @@
 /* The shapes of {} and of an array's iterator. */
 static JSShape *plain_shape, *iterator_shape;
 
+/* Whether a built-in prototype may have got toJSON since find_plain_prototypes looked. */
+static bool to_json_added = true;
+
 enum { MAX_CACHED_PROPERTIES = 64, MAX_CACHED_NAME = 64 };
 
 /* recurs reports whether the hash of a shape was recently asked for. Only such shapes are cached, so an object that serves
@@ -146,6 +149,7 @@ static force_inline JSProperty *extend_object(JSObject *object, JSShape *to) {
 
 /* Integer keys are never cached, so QuickJS still sees those that a script adds to a prototype. */
 static JSProperty *add_property(JSContext *ctx, JSObject *object, JSAtom key, int flags) {
+    to_json_added |= key == JS_ATOM_toJSON;
     object = COVER(object);
     JSShape *to = next_shape(object->shape, key, flags);
     return to != NULL ? extend_object(object, to) : add_and_cache_property(ctx, object, key, flags);
