@@ -7,8 +7,8 @@ import sys
 _VALUE, _ALL_FIELDS = 2, 15
 _VARARGS = 0x04
 _SUSPENDS = 0x20 | 0x80 | 0x200  # the flags of generators, coroutines and asynchronous generators
-_BINARY_OP, _LOAD_FAST, _STORE_FAST, _LOAD_DEREF, _STORE_DEREF, _EXTENDED_ARG, _LOAD_METHOD = 122, 124, 125, 137, 138, 144, 160
-_INPLACE_OR = 20
+_LOAD_FAST, _STORE_FAST, _LOAD_DEREF, _STORE_DEREF = 124, 125, 137, 138  # opcodes of CPython 3.11
+_EXTENDED_ARG, _LOAD_METHOD, _BINARY_OP, _INPLACE_OR = 144, 160, 122, 20  # the last is an argument of _BINARY_OP
 _PASSING_METHODS = {"keep", "route"}
 _MAX_MESSAGE, _MAX_LIBRARY_FRAMES, _MAX_OWN_FRAMES = 400, 3, 8  # the broker keeps 1024 bytes
 
@@ -102,7 +102,7 @@ def _find_uses(code: object, names: set[str]) -> tuple[set[str], set[str]]:
     """Returns the variables among names that code and its closures assign to, and those whose keep or route they call."""
     stored, passing = set(), set()
     previous, high, instructions = (0, 0), 0, code.co_code
-    for op, low in zip(instructions[::2], instructions[1::2]):
+    for op, low in zip(instructions[::2], instructions[1::2], strict=True):
         argument, high = high << 8 | low, high << 8 | low if op == _EXTENDED_ARG else 0
         if op in (_STORE_FAST, _STORE_DEREF) and previous != (_BINARY_OP, _INPLACE_OR):  # |= changes a dict in place
             stored.add(code._varname_from_oparg(argument))
