@@ -10,6 +10,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
@@ -172,6 +173,7 @@ func TestHostileModules(t *testing.T) {
 	b := harness.Start(t, harness.Options{})
 	w := newWitness(t, b)
 	c := b.Client(t)
+	var flooded time.Duration
 	for name, tc := range hostile() {
 		t.Run(name, func(t *testing.T) {
 			name := strings.ReplaceAll(name, " ", "-")
@@ -179,6 +181,9 @@ func TestHostileModules(t *testing.T) {
 			must(c.PutModule(deadline(t), name, tc.wasm))(t)
 			stage := client.Stage{Module: name, Limits: client.StageLimits{FuelPerRecord: 100_000_000}}
 			must(c.SetPipeline(deadline(t), name, []client.Stage{stage}))(t)
+			if began := time.Now(); name == "log-flood" {
+				defer func() { flooded = time.Since(began) }()
+			}
 			done := make(chan answer, 1)
 			go func() {
 				done <- call(t, b, "POST", "/v1/topics/"+name+"/records", []byte("x"), "Content-Type", "text/plain")
@@ -195,8 +200,10 @@ func TestHostileModules(t *testing.T) {
 			}
 		})
 	}
-	if n := len(b.Log()); n > 1<<20 {
-		t.Errorf("the broker's log has %d bytes", n)
+	// A module may log 50 lines at once and 10 per second. Each has 4,096 zeros, which the log spells with four characters.
+	const lineBytes, otherBytes = 4*4096 + 128, 64 << 10
+	if n := len(b.Log()); n > (51+int(10*flooded.Seconds()))*lineBytes+otherBytes {
+		t.Errorf("the broker's log has %d bytes after a flood of %v", n, flooded)
 	}
 	if _, peak := b.Memory(t); !harness.Raced && peak > 512<<20 {
 		t.Errorf("the broker took %d bytes of memory", peak)
