@@ -95,7 +95,7 @@ func (r *sampler) declaredPaths(t *avroType, path string) (paths []string) {
 // keptSchema is the members.Schemas of a stage that keeps the schema.
 type keptSchema struct{ *Schema }
 
-func (s keptSchema) CanBeUnset(path string) bool { return s.Schema.CanBeUnset(nil, path) }
+func (s keptSchema) CanBeUnset(path string) bool { return s.Schema.CanBeUnset(nil, path, false) }
 func (keptSchema) HoldsNonFinite() bool          { return true }
 
 // changedFrame returns the frame of an edited text, or a damaged one.

@@ -2,7 +2,6 @@ package schema
 
 import (
 	"errors"
-	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -32,51 +31,75 @@ func (w *Scratch) link() (*jsondoc.Links, error) {
 	return nil, errors.New("its objects cannot be matched with those of the original")
 }
 
-// CanBeUnset reports whether a value has a field that can be null in Avro, or has presence in Protobuf. The path has names in any
-// case, separated by dots. It passes through arrays and the values of maps.
-func (s *Schema) CanBeUnset(value []byte, path string) bool {
+// presence is the set of the states that a field can have in the values of a schema.
+type presence uint8
+
+const (
+	alwaysSet presence = 1 << iota
+	optional           // it can be null in Avro, or has presence in Protobuf
+	undefined          // its record or message has no such field
+)
+
+// CanBeUnset reports whether a field that is missing or null in the JSON of a value is unset. That is so for an optional field, and
+// for one that only some branches of a union have. A field that the schema lacks altogether is unset unless the output converts to
+// another format, which can add it. The path has names in any case, separated by dots. It passes through arrays and the values of maps.
+func (s *Schema) CanBeUnset(value []byte, path string, converts bool) bool {
+	var p presence
 	switch f := s.format.(type) {
 	case *avroFormat:
-		return f.root.canBeNull(path)
+		p = f.root.presence(path)
 	case *protoFormat:
-		message, err := f.messageOf(nil, value[headerSize:])
-		return err == nil && hasPresence(message, path)
+		if message, err := f.messageOf(nil, value[headerSize:]); err == nil {
+			p = protoPresence(message, path)
+		}
 	}
-	return false
+	if p == undefined {
+		return !converts
+	}
+	return p&(optional|undefined) != 0
 }
 
-func (t *avroType) canBeNull(path string) bool {
-	switch t.kind {
-	case avroUnion:
-		return slices.ContainsFunc(t.branches, func(b *avroType) bool { return b.canBeNull(path) })
-	case avroArray, avroMap:
-		return t.items.canBeNull(path)
-	case avroRecord:
+func (t *avroType) presence(path string) (p presence) {
+	switch {
+	case t.kind == avroUnion:
+		for _, b := range t.branches {
+			p |= b.presence(path)
+		}
+	case t.kind == avroArray, t.kind == avroMap:
+		return t.items.presence(path)
+	case path == "" && t.kind == avroNull:
+		return optional
+	case path == "":
+		return alwaysSet
+	case t.kind == avroRecord:
 		name, rest, _ := strings.Cut(path, ".")
+		p = undefined
 		for i := range t.fields {
-			if f := &t.fields[i]; strings.EqualFold(f.name, name) && f.typ.canBeNull(rest) {
-				return true
+			if f := &t.fields[i]; strings.EqualFold(f.name, name) {
+				p = p&^undefined | f.typ.presence(rest)
 			}
 		}
-	default:
 	}
-	return t.kind == avroNull && path == ""
+	return p
 }
 
-func hasPresence(message protoreflect.MessageDescriptor, path string) bool {
+func protoPresence(message protoreflect.MessageDescriptor, path string) presence {
 	name, rest, _ := strings.Cut(path, ".")
 	for i, fields := 0, message.Fields(); i < fields.Len(); i++ {
 		fd := fields.Get(i)
 		if !strings.EqualFold(string(fd.Name()), name) {
 			continue
 		}
-		if rest == "" {
-			return fd.HasPresence()
+		if rest == "" && fd.HasPresence() {
+			return optional
 		}
 		if fd.IsMap() {
 			fd = fd.MapValue()
 		}
-		return fd.Message() != nil && hasPresence(fd.Message(), rest)
+		if rest == "" || fd.Message() == nil {
+			return alwaysSet
+		}
+		return protoPresence(fd.Message(), rest)
 	}
-	return false
+	return undefined
 }

@@ -103,6 +103,9 @@ func schemaEdits(register func(subject string, language sr.SchemaType, text stri
 			{"name":"inner","type":["null",`+named("I", `{"name":"n","type":"int"}`)+`]}`))
 		optional = register("optional", sr.TypeProtobuf, `syntax="proto3"; message R { optional int32 n=1; optional string note=2; R inner=3; }`) + "\x00"
 		narrow   = register("narrow", sr.TypeProtobuf, `syntax="proto3"; message R { optional string note=2; }`) + "\x00"
+		older    = register("older", sr.TypeAvro, named("R", `{"name":"n","type":"int"},{"name":"inner","type":`+named("I", "")+`}`))
+		events   = register("events", sr.TypeAvro, named("R", `{"name":"n","type":"int"},{"name":"note","type":"string"},
+			{"name":"inner","type":[`+named("Opened", "")+`,`+named("Paid", `{"name":"n","type":"int"}`)+`]}`))
 	)
 	const (
 		add1, add2, remove1, remove2 = "\x00\x02", "\x00\x04", "\x02\x02", "\x02\x04"
@@ -157,6 +160,12 @@ func schemaEdits(register func(subject string, language sr.SchemaType, text stri
 		{"filled,decode=true", "=", optional + "\x12\x00\x1a\x00", optional + "\x12\x00\x1a\x00", ""},
 		{"filled,decode=true", "=", nulls + "\x00\x00\x00", nulls + "\x00\x00\x00", ""},
 		{"filled,decode=true", "+", nulls + "\x00\x00\x00", nulls + "\x02\x02\x00\x00", ""},
+		{"filled,decode=true", "=", narrow, narrow, ""},
+		{"filled,decode=true", "+", narrow, "", `no field "n"`},
+		{"filled,decode=true", "+", older + "\x02", older + "\x04", ""},
+		{"filled,decode=true", "=", events + "\x02\x00\x00", events + "\x02\x00\x00", ""},
+		{"filled,decode=true", "=", events + "\x02\x00\x02\x00", events + "\x02\x00\x02\x00", ""},
+		{"filled,encode=subject:events", "=", events + "\x02\x00\x00", events + "\x02\x00\x00", ""},
 		{"filled,decode=true", "=", object + `{"n":null}`, object + `{"n":0,"Note":"","inner":{"n":0}}`, ""},
 		{"filled,encode=subject:optional", "=", narrow, optional + "\x08\x00\x1a\x02\x08\x00", ""}, // only note is in the input's schema
 	}

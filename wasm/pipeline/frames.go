@@ -72,8 +72,8 @@ type edit struct {
 
 // SchemaCodec is a Codec whose values can have more than their JSON shows.
 type SchemaCodec interface {
-	// CanBeUnset is members.Schemas.CanBeUnset for an encoded value.
-	CanBeUnset(value []byte, path string) bool
+	// CanBeUnset is members.Schemas.CanBeUnset for an encoded value. With plain, the output stays JSON.
+	CanBeUnset(value []byte, path string, plain bool) bool
 	// WritesJSON reports whether an output that is made from original is JSON, with or without a schema. original may be nil.
 	WritesJSON(original []byte) bool
 	// SetTracer provides the origins of the values that are encoded until Close.
@@ -102,7 +102,9 @@ func (f *framing) close() {
 	f.codec, f.frames.Schemas, f.original, f.edits = nil, nil, nil, f.edits[:0]
 }
 
-func (f *framing) CanBeUnset(path string) bool { return f.codec.CanBeUnset(f.original, path) }
+func (f *framing) CanBeUnset(path string) bool {
+	return f.codec.CanBeUnset(f.original, path, f.plainOutputs)
+}
 
 func (f *framing) HoldsNonFinite() bool {
 	if f.plainOutputs {

@@ -9,9 +9,9 @@ var _ pipeline.SchemaCodec = (*stageCodec)(nil)
 
 func (c *stageCodec) SetTracer(t pipeline.Tracer) { c.scratch.Tracer = t }
 
-func (c *stageCodec) CanBeUnset(value []byte, path string) bool {
+func (c *stageCodec) CanBeUnset(value []byte, path string, plain bool) bool {
 	compiled, _, err := c.schemaOf(value, "")
-	return err == nil && compiled.CanBeUnset(value, path)
+	return err == nil && compiled.CanBeUnset(value, path, plain || c.Target != Target{})
 }
 
 // WritesJSON is false for a schema that is unavailable, which Encode then reports.
