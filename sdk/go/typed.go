@@ -47,9 +47,9 @@ type declared struct {
 // Decimal is the exact text of a number, such as "12.30". The value can have it as a number or in a string.
 type Decimal string
 
-// Origin tells the broker which element of an array a struct came from. Embed it in the element's type if the handler
-// changes, reorders or removes elements, so that their undeclared members stay with them. Without it, such a record fails.
-// A new element has the zero value.
+// Origin tells the broker which object of the input a struct came from, so that its undeclared members stay with it. Embed it
+// if the handler changes, reorders or removes the elements of a slice; without it, such a record fails. Also embed it in a struct
+// that the handler assigns to another field or map key, which otherwise gets only the declared fields. A new object has the zero value.
 type Origin struct{ id uint64 } //nolint:unused // frames are copied into it by offset
 
 // Record returns the record that the handler was called for. Value is not available in a typed transform.

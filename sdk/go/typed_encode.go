@@ -39,13 +39,15 @@ func (b *binding) patch(l *layout, value unsafe.Pointer, slot int) {
 		switch {
 		case s.kind == stepWord:
 			b.set(at, *(*uint64)(from))
+		case s.kind != stepString && s.kind <= stepSlice && *(*[]byte)(from) == nil:
+			b.set(at, 0) // the slot can be that of an object which this one replaces
 		case s.kind <= stepFlatSlice:
 			data := *(*string)(from) // a slice begins like a string
 			start := uintptr(unsafe.Pointer(unsafe.StringData(data))) - uintptr(unsafe.Pointer(unsafe.SliceData(b.given)))
 			// What is still where it was decoded has been copied with the frame.
 			if offset, n := b.span(at); n != len(data) || n > 0 && (start != uintptr(offset) || offset >= len(b.given)) {
 				b.setRange(at, unsafe.String(unsafe.StringData(data), len(data)*s.unit), len(data))
-			} else if n == 0 && s.kind != stepString && unsafe.StringData(data) != nil {
+			} else if n == 0 && s.kind != stepString {
 				b.setRange(at, "", 0) // unlike nil, an empty slice is written if the field is missing
 			}
 		default:
@@ -131,7 +133,7 @@ func (s *step) isZero(from unsafe.Pointer) bool {
 func (b *binding) patchMarshaled(s *step, from unsafe.Pointer, at int) {
 	offset, n := b.span(at)
 	now, old := s.marshal(reflect.NewAt(s.typ, from)), b.made[offset:offset+n]
-	if now == string(old) || n == 0 && s.kind == stepJSON && now == "null" {
+	if now == string(old) {
 		return
 	}
 	if n > 0 {
@@ -139,6 +141,10 @@ func (b *binding) patchMarshaled(s *step, from unsafe.Pointer, at int) {
 		if s.unmarshal(original, old); now == s.marshal(original) {
 			return
 		}
+	}
+	if s.kind == stepJSON && now == "null" {
+		b.set(at, 0)
+		return
 	}
 	b.setRange(at, now, len(now))
 }
@@ -155,11 +161,11 @@ func (s *step) marshal(pointer reflect.Value) string {
 	return text(data)
 }
 
-// patchSlice takes a slice of any type, whose elements have a layout.
+// patchSlice takes a slice of any type that is not nil, and whose elements have a layout.
 func (b *binding) patchSlice(l *layout, slice []byte, at int) {
 	elements := unsafe.Pointer(unsafe.SliceData(slice))
 	offset, n := b.span(at)
-	same := n == len(slice) && (n > 0 || slice == nil)
+	same := n == len(slice) && n > 0
 	for i := 0; same && l.origin >= 0 && i < n; i++ {
 		same = l.originOf(elements, i) == *b.word(offset + i*l.size + l.steps[l.origin].slot)
 	}
@@ -200,10 +206,11 @@ func (b *binding) rearrange(l *layout, elements unsafe.Pointer, count, at int) i
 // patchMap sorts the keys, so that new members have the same order in every run.
 func (b *binding) patchMap(s *step, m reflect.Value, at int) {
 	stride := slotSize + s.inner.size
-	old, n := b.span(at)
-	if n == 0 && m.IsNil() {
+	if m.IsNil() {
+		b.set(at, 0)
 		return
 	}
+	old, n := b.span(at)
 	pairs := make(map[string]int, n)
 	for pair := old; pair < old+n*stride; pair += stride {
 		key, length := b.span(pair)

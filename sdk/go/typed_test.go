@@ -79,6 +79,41 @@ type tracked[T any] struct {
 	V T `json:"v"`
 }
 
+func TestAnObjectMovesWithItsOrigin(t *testing.T) {
+	type row struct {
+		wasmill.Origin
+		ID    int      `json:"id"`
+		Tags  []string `json:"tags"`
+		Data  []byte   `json:"data"`
+		Count []int64  `json:"count"`
+		Attrs map[string]int
+		Raw   json.RawMessage
+	}
+	type fields struct {
+		Before, After *row
+		Main          row `json:"main,omitzero"`
+		List          []row
+		Named         map[string]row
+	}
+	const a, b = `{"id":1,"x":"a"}`, `{"id":2,"x":"b","tags":["t"],"data":"AA==","count":[1],"attrs":{"k":1},"raw":1}`
+	expect(t, `{"before":`+a+`,"after":null}`, func(f *fields) { f.After = f.Before }, `{"before":`+a+`,"after":`+a+`}`)
+	expect(t, `{"before":`+a+`}`, func(f *fields) { f.Before, f.After = nil, f.Before }, `{"before":null,"After":`+a+`}`)
+	expect(t, `{"before":`+a+`,"after":`+b+`}`, func(f *fields) { f.Before, f.After = f.After, f.Before }, `{"before":`+b+`,"after":`+a+`}`)
+	expect(t, `{"before":`+a+`,"after":{"id":1}}`, func(f *fields) { f.Before = f.After }, `{"before":{"id":1},"after":{"id":1}}`)
+	expect(t, `{"before":`+a+`,"main":`+b+`}`, func(f *fields) {
+		f.Main = *f.Before
+		f.Main.ID++
+	}, `{"before":`+a+`,"main":{"id":2,"x":"a"}}`)
+	expect(t, `{"list":[`+a+`,`+b+`]}`, func(f *fields) { f.After, f.List = &f.List[1], f.List[:1] }, `{"list":[`+a+`],"After":`+b+`}`)
+	expect(t, `{"list":[`+a+`],"after":`+b+`}`, func(f *fields) { f.List[0] = *f.After }, `{"list":[`+b+`],"after":`+b+`}`)
+	expect(t, `{"named":{"old":`+a+`}}`, func(f *fields) { f.Named = map[string]row{"new": f.Named["old"]} }, `{"named":{"new":`+a+`}}`)
+	expect(t, `{"before":`+a+`}`, func(f *fields) { f.Before = &row{ID: 3} }, `{"before":{"id":3,"x":"a"}}`)
+
+	type plain struct{ From, To tracked[*int] }
+	expect(t, `{"from":{"x":1}}`, func(f *plain) { f.To = f.From }, `{"from":{"x":1},"To":{"x":1}}`)
+	expect(t, `{"from":null,"to":{"x":1}}`, func(f *plain) { f.From, f.To = f.To, f.From }, `{"from":{"x":1},"to":null}`)
+}
+
 func TestZeroIsWrittenAsTheOnlyChange(t *testing.T) {
 	written(t, 0.0, `0`)
 	written(t, int8(0), `0`)

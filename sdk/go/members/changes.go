@@ -47,9 +47,10 @@ func (d *differ) typed(n *node, p int32, given, made int) bool {
 	if (null || n.optional) && w.isEmpty(n, made) {
 		return null || n.kind < kindObject && !n.omit && d.replace(p, Null, 0, nil)
 	}
+	moved := w.isMoved(n, p, made)
 	switch given, made = given+n.body(), made+n.body(); n.kind {
 	case kindObject:
-		return !null && d.object(n, p, given, made)
+		return !null && !moved && d.object(n, p, given, made)
 	case kindArray:
 		return !null && d.array(n, p, given, made)
 	case kindMap:

@@ -25,7 +25,7 @@ var (
 type place struct {
 	key, from, to int32 // key is the opening quote of a member's name
 	next          int32
-	at            int32 // in the frame; not set for the members of a typed object
+	at            int32 // in the frame; for the members of a typed object, see writer.slotOf
 	node          int16
 	hides         bool // undeclared members lie within it
 	lacks         bool // it, or a field within it, fills and is missing or null
@@ -36,6 +36,7 @@ type source struct {
 	text, frame []byte
 	from, to    int  // in Frames.places
 	work        int  // of all writes; see maxWork
+	located     bool // see writer.slotOf
 	isBinary    bool // text is not JSON; the key of a place is then Scalar.ID, or its complement for null
 }
 
@@ -57,7 +58,7 @@ type Frames struct {
 
 // Schemas has what a write needs to know about the schemas of its input and output. It is seldom asked.
 type Schemas interface {
-	// CanBeUnset reports whether the input has a field that is unset if its JSON is missing or null. The path has the declared names,
+	// CanBeUnset reports whether a field of the input is unset if its JSON is missing or null. The path has the declared names,
 	// separated by dots.
 	CanBeUnset(path string) bool
 	// HoldsNonFinite reports whether the output has NaN and infinity as numbers.

@@ -73,7 +73,7 @@ type node struct {
 	fields                         []*node // without the origin
 	of                             *node
 	expects                        string // the type of a path, or "an object" on the way to one that has a type
-	shape                          string // of an element with an origin; equal for those that can change places
+	shape                          string // of an object with an origin; equal for those that can change places
 	text, key                      []byte // the name, and the name as JSON with the colon
 	path                           string // for errors
 }
@@ -161,12 +161,12 @@ func (p *Plan) addType(d *declared, parent string, depth int) (*node, error) {
 	case kindTime:
 		n.flat, n.size = true, 2*slotBytes
 	case kindObject:
-		err = p.addFields(n, d.Fields, depth+1)
-	case kindArray, kindMap:
-		if n.of, err = p.addType(d.Of, n.path, depth+1); err == nil && n.of.origin >= 0 {
-			shape, _ := json.Marshal(d.Of) // it has only strings, booleans and lists
-			n.of.shape = string(shape)
+		if err = p.addFields(n, d.Fields, depth+1); err == nil && n.origin >= 0 {
+			shape, _ := json.Marshal(d.Fields) // it has only strings, booleans and lists
+			n.shape = string(shape)
 		}
+	case kindArray, kindMap:
+		n.of, err = p.addType(d.Of, n.path, depth+1)
 	}
 	if n.optional {
 		n.size += slotBytes

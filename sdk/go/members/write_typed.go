@@ -16,7 +16,7 @@ func (w *writer) change(n *node, p int32, given, made int) {
 		return
 	}
 	first, absent := w.text[w.places[p].from], n.optional && w.isEmpty(n, made)
-	if first == 'n' || absent {
+	if first == 'n' || absent || w.isMoved(n, p, made) {
 		if first != 'n' || !w.isEmpty(n, made) {
 			w.cut(p)
 			w.fresh(n, made, true)
@@ -82,6 +82,9 @@ func (w *writer) isZero(n *node, made int) bool {
 	case n.optional:
 		return le.Uint64(w.made[made:]) == 0
 	case n.kind == kindObject:
+		if from := w.originOf(n, made); from >= 0 && w.places[from].hides {
+			return false
+		}
 		for _, f := range n.fields {
 			if !w.isZero(f, made+f.offset) {
 				return false
@@ -124,32 +127,57 @@ func (w *writer) changeArray(n *node, p int32, given, made int) {
 	}
 	first := len(w.items)
 	for at := from; at < to; at += n.of.size {
-		w.items = append(w.items, item{int32(at), w.originOf(n.of, at)})
+		origin := w.originOf(n.of, at)
+		if origin >= 0 && w.places[origin].node != n.of.index { // fresh fetches it from its field
+			origin = isNew
+		}
+		w.items = append(w.items, item{int32(at), origin})
 	}
 	w.writeItems((*typedWriter)(w), n.of, p, first)
 }
 
-// originOf returns item.from for an element.
+// originOf returns item.from for a slot.
 func (w *writer) originOf(n *node, made int) int32 {
 	if n.origin < 0 {
 		return isUnknown
 	}
 	origin := le.Uint64(w.made[made+n.body()+n.origin:])
-	if origin == 0 || n.optional && w.isEmpty(n, made) {
+	if origin == 0 || n.optional && le.Uint64(w.made[made:]) == 0 {
 		return isNew
 	}
 	if origin > uint64(len(w.places)) || w.plan.nodes[w.places[origin-1].node].shape != n.shape {
-		w.fail(n.errorf("the origin of an element is not that of an element of this type and this record"))
+		w.fail(n.errorf("its origin is not that of an object of this type and this record"))
 		return isNew
 	}
 	return int32(origin - 1)
 }
 
+// isMoved reports whether a slot has an object from another place than p.
+func (w *writer) isMoved(n *node, p int32, made int) bool {
+	if n.origin < 0 {
+		return false
+	}
+	from := w.originOf(n, made)
+	return from >= 0 && from != p
+}
+
+// slotOf returns the offset of the slot of place p in the source's frame. Those of members are found when an object first moves.
+func (w *writer) slotOf(p int32) int {
+	for parent := int32(0); !w.located && int(parent) < len(w.places); parent++ {
+		n := w.plan.nodes[w.places[parent].node]
+		for child := parent + 1; n.kind == kindObject && child < w.places[parent].next; child = w.places[child].next {
+			w.places[child].at = w.places[parent].at + int32(n.body()+w.plan.nodes[w.places[child].node].offset)
+		}
+	}
+	w.located = true
+	return int(w.places[p].at)
+}
+
 // typedWriter is the arrayWriter of typed frames.
 type typedWriter writer
 
-func (t *typedWriter) changeElement(_ *node, p int32, at int) {
-	(*writer)(t).change(t.plan.nodes[t.places[p].node], p, int(t.places[p].at), at)
+func (t *typedWriter) changeElement(n *node, p int32, at int) {
+	(*writer)(t).change(n, p, int(t.places[p].at), at)
 }
 
 func (t *typedWriter) freshElement(n *node, at int) { (*writer)(t).fresh(n, at, false) }
@@ -167,17 +195,23 @@ func (w *writer) changeMap(n *node, p int32, made int) {
 		func(_ []byte, at int) { w.fresh(n.of, at, false) })
 }
 
-// fresh writes a value that the text does not have. If sparse is set, the module has seen zeros for it, which are written
+// fresh writes a value that the text does not have in this place. If sparse is set, the module has seen zeros for it, which are written
 // only for fields that fill.
 func (w *writer) fresh(n *node, made int, sparse bool) {
-	if n.optional && w.isEmpty(n, made) {
+	from := w.originOf(n, made)
+	if from >= 0 && w.text[w.places[from].from] == '{' {
+		own := w.plan.nodes[w.places[from].node]
+		w.insert(from, func() { w.changeObject(own, from, w.slotOf(from)+own.body(), made+n.body()) })
+		return
+	}
+	if (n.optional || from >= 0) && w.isEmpty(n, made) {
 		w.out = append(w.out, "null"...)
 		return
 	}
 	switch made += n.body(); n.kind {
 	case kindObject:
 		w.out = append(w.out, '{')
-		sparse = sparse && !n.optional
+		sparse = (sparse || from >= 0) && !n.optional
 		for _, f := range n.fields {
 			if w.ok() && (!sparse && !f.omit || !w.isEmpty(f, made+f.offset)) {
 				w.separate()
@@ -205,11 +239,7 @@ func (w *writer) freshArray(n *node, made int) {
 	w.out = append(w.out, '[')
 	for at, to := w.elementsAt(n, w.made, made); at < to && w.ok(); at += n.of.size {
 		w.separate()
-		if from := w.originOf(n.of, at); from < 0 {
-			w.fresh(n.of, at, false)
-		} else {
-			w.insert(from, func() { (*typedWriter)(w).changeElement(n.of, from, at) })
-		}
+		w.fresh(n.of, at, false)
 	}
 	w.out = append(w.out, ']')
 }
