@@ -86,10 +86,9 @@ func (c *Copy) scanStored(from, to string, visit func(key, value []byte) bool) e
 
 // addToBuffer also moves a full buffer to the database.
 func (c *Copy) addToBuffer(ctx context.Context, list []change) error {
-	old, limit := *c.buffer.Load(), c.Share()-c.filter.Load().bytes()
+	old, limit := *c.buffer.Load(), min(c.Share()-c.filter.Load().bytes(), maxBufferBytes)
 	b, merged, full := old.merge(list, limit, c.mayBeStored)
-	runSize := sizeOf(merged)
-	size := b.bytes() + runSize
+	size := b.bytes() + merged.size()
 	if full { // a buffer that stayed nearly full would be merged at each checkpoint
 		limit -= limit / 8
 	}
@@ -97,10 +96,11 @@ func (c *Copy) addToBuffer(ctx context.Context, list []change) error {
 		limit = minShare - c.filter.Load().bytes()
 	}
 	if size > max(limit, 0) {
-		return c.replaceBuffer(ctx, append(b.cursor(), merged), size)
+		return c.replaceBuffer(ctx, append(b, merged))
 	}
-	if len(merged) > 0 {
-		b = append(b, newRun(merged, runSize))
+	if len(merged.ends) > 0 {
+		merged.seal()
+		b = append(b, merged)
 	}
 	c.buffer.Store(&b)
 	return nil
@@ -115,12 +115,13 @@ func (c *Copy) emptyBuffer(ctx context.Context) error {
 	if b.bytes() == 0 {
 		return nil
 	}
-	return c.replaceBuffer(ctx, b.cursor(), b.bytes())
+	return c.replaceBuffer(ctx, b)
 }
 
-// replaceBuffer writes changes of a size to the database, and empties the buffer, whose effect they must include.
-func (c *Copy) replaceBuffer(ctx context.Context, all cursor, size int64) error {
-	batch := &Batch{copy: c, batch: c.store.db.newChanges(int(size))}
+// replaceBuffer writes runs to the database, and empties the buffer, whose effect they must include.
+func (c *Copy) replaceBuffer(ctx context.Context, runs buffer) error {
+	// An eighth more has room for the prefix of each key.
+	batch, all := &Batch{copy: c, batch: c.store.db.newChanges(int(runs.bytes() + runs.bytes()/8))}, runs.cursor()
 	var deleted [][]byte // since the last value
 	for next := all.first(); next != nil; next = all.after(next) {
 		if next.value == nil {

@@ -20,7 +20,7 @@ func TestChangesAreSortedByKey(t *testing.T) {
 			changes[i] = change{key, key}
 		}
 		got := sorted(changes)
-		slices.SortFunc(changes, byKey)
+		slices.SortFunc(changes, func(a, b change) int { return bytes.Compare(a.key, b.key) })
 		if !slices.EqualFunc(got, changes, func(a, b change) bool { return bytes.Equal(a.key, b.key) && bytes.Equal(a.value, b.value) }) {
 			t.Fatalf("seed %d: got %q", seed, got)
 		}
