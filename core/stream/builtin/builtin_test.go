@@ -3,6 +3,7 @@ package builtin
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -103,6 +104,26 @@ func TestMembers(t *testing.T) {
 		}
 		if got := strings.Join(Members(fmt.Sprintf("%x", sha256.Sum256(module)), []byte(c.config)), ","); got != c.want {
 			t.Errorf("%s %s has the members %q, want %q", c.plugin, c.config, got, c.want)
+		}
+	}
+}
+
+func TestTotaledMembers(t *testing.T) {
+	for config, want := range map[string][]string{
+		`{}`: {},
+		`{"by":"value.c.country","fields":["pay.amount","pay.tax"],"top_groups":3,"rank_by":"count"}`: {"c", "pay"},
+		`{"distinct":["a"],"subtotals":{"by":"b","values":[1],"fields":["value.c"]}}`:                 {"a", "b", "c", "value"},
+		`{"by":"value"}`:         nil,
+		`{"distinct":["value"]}`: nil,
+		`{"subtotals":{"by":"b","values":[1],"distinct":["value"]}}`: nil,
+		`{"last":["a"]}`:                       nil,
+		`{"top_records":1}`:                    nil,
+		`{"fields":["a"],"on_invalid":"keep"}`: nil,
+		`{"fields":["a"],"on_invalid":"drop"}`: nil,
+		`{"fields":["a"],"unknown":1}`:         nil,
+	} {
+		if got := Describe("aggregate", []byte(config)).TotaledMembers; !slices.Equal(got, want) || (got == nil) != (want == nil) {
+			t.Errorf("%s: the members are %#v, want %#v", config, got, want)
 		}
 	}
 }

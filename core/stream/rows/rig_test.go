@@ -14,6 +14,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/plugins"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/engine"
@@ -72,7 +73,7 @@ func newStep(t testing.TB, table memoryTable, stages ...string) *Step {
 		}
 		switch name {
 		case "aggregate":
-			s.Aggregate = i
+			s.Aggregate, s.TotaledMembers = i, builtin.Describe(name, []byte(config)).TotaledMembers
 		case "lookup":
 			stage.Tables, stage.OpenTables = []string{"t"}, func(context.Context) (pipeline.TableReader, error) { return table, nil }
 			s.OpenTables = func(context.Context, int) (Tables, error) { return table, nil }

@@ -36,6 +36,8 @@ type Step struct {
 	Stages *pipeline.Pipeline
 	// Aggregate is the index of that stage among Stages, or -1.
 	Aggregate int
+	// TotaledMembers is builtin.Traits.TotaledMembers of that stage. The state keeps no other members of a row for it.
+	TotaledMembers []string
 	// Events means that the records are events, which the stages up to Aggregate get as they are. Only the groups are rows.
 	Events bool
 	// Tail means that the records are the lists that a head has sent.
@@ -112,6 +114,7 @@ type run struct {
 	bytes        []byte   // only grows during a run
 	records      []record.Record
 	normalizer   keyvalue.Normalizer
+	totaled      excerpt
 }
 
 // Run is pipeline.Pipeline.Run. After a fault that pauses, the state has changes that the caller must roll back.
@@ -158,6 +161,7 @@ func (s *Step) Run(ctx context.Context, in pipeline.Input, out *pipeline.Result)
 // release drops what belongs to the task, because the result is shared with other tasks afterward.
 func (r *run) release() {
 	r.normalizer.Release()
+	r.totaled.doc.Text = nil
 	r.Step, r.ctx, r.in, r.state, r.position, r.store.table = nil, nil, pipeline.Input{}, pipeline.State{}, Position{}, nil
 }
 

@@ -70,6 +70,17 @@ func TestARowThatAggregateRefusesHasNoResult(t *testing.T) {
 	}
 }
 
+func TestATotalRemembersOnlyWhatItReads(t *testing.T) {
+	k := newTask(t, newStep(t, nil, strings.Replace(sumByGroup, " ", "!dead_letter ", 1), onlySum))
+	k.expect(`a={"mail":"private","\u0067":"x","o":{"n":9},"n":1} -> x=1`, `b={"n":2,"g":"x","mail":"private"} -> x=3`, `c=[{"g":"x","n":4}] -> x=7`)
+	for key, value := range k.stored() {
+		if strings.Contains(string(value), "private") {
+			t.Errorf("%q has the value %q", key, value)
+		}
+	}
+	k.expect(`b={"g":"x","n":"?","mail":"private"} -> x=5 letters:b={"g":"x","n":"?","mail":"private"}`, `a -> x=4`, `c -> x`)
+}
+
 func TestNothingFollowsAPause(t *testing.T) {
 	refuse := func(l *pipeline.Leaving) error {
 		if l.Value == nil {

@@ -65,7 +65,8 @@ func (r *run) replaceTotaled(p *phase, former [][]byte) {
 		c, from := &r.rows[i], len(r.bytes)
 		for _, res := range c.results {
 			if res.topic == "" {
-				r.bytes = appendRecord(r.bytes, &record.Record{Timestamp: res.Timestamp, Key: res.Key, Value: res.Value})
+				value := r.totaled.of(res.Value, r.TotaledMembers)
+				r.bytes = appendRecord(r.bytes, &record.Record{Timestamp: res.Timestamp, Key: res.Key, Value: value})
 			}
 		}
 		e, next := r.store.entry(c), r.keep(from)
@@ -76,17 +77,17 @@ func (r *run) replaceTotaled(p *phase, former [][]byte) {
 			continue
 		}
 		e.set(sectionTotaled, next)
-		// The additions come first, so that a group is not emptied on the way.
-		r.addTotaled(p, i, next, addHeaders)
-		r.addTotaled(p, i, former[i], takeBackHeaders)
-	}
-}
-
-func (r *run) addTotaled(p *phase, at int, encoded []byte, headers []record.RecordHeader) {
-	for f := r.store.fields(encoded); f.more(); {
-		rec := f.record()
-		rec.Headers = headers
-		p.add(r, r.rows, at, rec)
+		// The additions come first, so that a group is not emptied on the way. They are whole, because they can become dead letters.
+		for _, res := range c.results {
+			if res.topic == "" {
+				p.add(r, r.rows, i, record.Record{Timestamp: res.Timestamp, Key: res.Key, Value: res.Value, Headers: addHeaders})
+			}
+		}
+		for f := r.store.fields(former[i]); f.more(); {
+			rec := f.record()
+			rec.Headers = takeBackHeaders
+			p.add(r, r.rows, i, rec)
+		}
 	}
 }
 

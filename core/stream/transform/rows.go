@@ -44,7 +44,7 @@ func (l *Loader) rowStep(spec Spec, c compiled, by *Partitioning) *rows.Step {
 	if at := slices.IndexFunc(c.steps, func(s step) bool { return s.Is(builtin.Aggregates) }); at >= 0 {
 		before, s.KeepsGroups = before[:at], shuffle.KeepKeys(before[at+1:])
 		if at < to {
-			s.Aggregate = at - from
+			s.Aggregate, s.TotaledMembers = at-from, c.steps[at].TotaledMembers
 		} else {
 			s.Output = ""
 		}
