@@ -8,11 +8,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"syscall"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/wasmill/wasmill/tests/launch"
 )
 
 const postgresPort = "15432"
@@ -23,28 +24,11 @@ type postgres struct{ bin, host string }
 // startPostgres starts a server from WASMILL_TEST_POSTGRES, or from Debian's package.
 func startPostgres(t *testing.T) postgres {
 	t.Helper()
-	bin := os.Getenv("WASMILL_TEST_POSTGRES")
-	if bin == "" {
-		found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is valid
-		if len(found) == 0 {
-			t.Fatal("install PostgreSQL, or set WASMILL_TEST_POSTGRES to its bin directory")
-		}
-		bin = filepath.Dir(found[len(found)-1])
-	}
-	dir, err := os.MkdirTemp("", "postgres-") //nolint:usetesting // another user cannot enter the test's directory
+	data, err := launch.InitPostgres(t.Context())
 	check(t, err)
-	t.Cleanup(func() { check(t, os.RemoveAll(dir)) })
-	var asUser []string
-	if os.Getuid() == 0 { // PostgreSQL refuses to run as root
-		check(t, os.Chown(dir, 65534, 65534))
-		asUser = []string{"setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "--pdeathsig=KILL"}
-	}
-	run := func(name string, args ...string) *program {
-		return start(t, name, slices.Concat(asUser, []string{filepath.Join(bin, name), "-D", dir}, args)...)
-	}
-	run("initdb", "--username=postgres", "--auth=trust", "--no-sync", "--encoding=UTF8", "--no-locale").finish(t)
-	host := loopbackHost()
-	server := run("postgres", "-h", host, "-p", postgresPort, "-k", dir, "-c", "wal_level=logical")
+	t.Cleanup(func() { check(t, os.RemoveAll(data.Dir)) })
+	bin, host := data.Bin, loopbackHost()
+	server := start(t, "postgres", data.Command("postgres", "-h", host, "-p", postgresPort, "-k", data.Dir, "-c", "wal_level=logical")...)
 	t.Cleanup(func() {
 		_ = server.cmd.Process.Signal(syscall.SIGQUIT) // unlike a kill, this ends its children first
 		<-server.exited

@@ -24,43 +24,27 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/wasmill/wasmill/tests/harness"
+	"github.com/wasmill/wasmill/tests/launch"
 )
 
 // The sinks log in as writer, who is no superuser.
 const password = "correct horse/battery"
 
-const nobody = 65534
-
 // server is a PostgreSQL server on a loopback port, with a self-signed certificate.
 type server struct {
-	bin, dir, ca string
-	port         int
-	cmd          *exec.Cmd
-	exited       chan struct{}
-}
-
-// programs returns the directory of the server's programs.
-func programs(t testing.TB) string {
-	if bin := os.Getenv("WASMILL_TEST_POSTGRES"); bin != "" {
-		return bin
-	}
-	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is valid
-	if len(found) == 0 {
-		t.Fatal("install PostgreSQL, or set WASMILL_TEST_POSTGRES to its bin directory")
-	}
-	return filepath.Dir(found[len(found)-1])
+	launch.Postgres
+	ca     string
+	port   int
+	cmd    *exec.Cmd
+	exited chan struct{}
 }
 
 func startServer(t testing.TB) *server {
 	if os.Getenv("WASMILL_TEST_POSTGRES_SINK") == "" {
 		t.Skip("needs PostgreSQL; make postgres-test installs it and sets WASMILL_TEST_POSTGRES_SINK")
 	}
-	s := &server{bin: programs(t), dir: must(os.MkdirTemp("", "postgres-"))(t)} // another user cannot enter the test's directory
-	t.Cleanup(func() { check(t, os.RemoveAll(s.dir)) })
-	s.own(t, s.dir)
-	if out, err := s.command("initdb", "--username=postgres", "--no-sync", "--encoding=UTF8", "--no-locale").CombinedOutput(); err != nil {
-		t.Fatalf("initdb: %v\n%s", err, out)
-	}
+	s := &server{Postgres: must(launch.InitPostgres(t.Context()))(t)}
+	t.Cleanup(func() { check(t, os.RemoveAll(s.Dir)) })
 	s.write(t, "pg_hba.conf", []byte("host all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n"))
 	s.writeCertificate(t)
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))(t)
@@ -76,23 +60,15 @@ func startServer(t testing.TB) *server {
 }
 
 func (s *server) command(name string, args ...string) *exec.Cmd {
-	cmd := exec.Command(filepath.Join(s.bin, name), append([]string{"-D", s.dir}, args...)...)
-	cmd.Dir, cmd.SysProcAttr = s.dir, &syscall.SysProcAttr{Pdeathsig: syscall.SIGQUIT}
-	if os.Getuid() == 0 { // PostgreSQL refuses to run as root
-		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: nobody, Gid: nobody}
-	}
+	line := s.Command(name, args...)
+	cmd := exec.Command(line[0], line[1:]...)
+	cmd.Dir, cmd.SysProcAttr = s.Dir, &syscall.SysProcAttr{Pdeathsig: syscall.SIGQUIT}
 	return cmd
 }
 
-func (s *server) own(t testing.TB, path string) {
-	if os.Getuid() == 0 {
-		check(t, os.Chown(path, nobody, nobody))
-	}
-}
-
 func (s *server) write(t testing.TB, name string, content []byte) {
-	check(t, os.WriteFile(filepath.Join(s.dir, name), content, 0o600))
-	s.own(t, filepath.Join(s.dir, name))
+	check(t, os.WriteFile(filepath.Join(s.Dir, name), content, 0o600))
+	check(t, s.Own(filepath.Join(s.Dir, name)))
 }
 
 func (s *server) writeCertificate(t testing.TB) {
@@ -104,12 +80,12 @@ func (s *server) writeCertificate(t testing.TB) {
 	certificate := must(x509.CreateCertificate(rand.Reader, template, template, key.Public(), key))(t)
 	s.write(t, "server.crt", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate}))
 	s.write(t, "server.key", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(key))(t)}))
-	s.ca = filepath.Join(s.dir, "server.crt")
+	s.ca = filepath.Join(s.Dir, "server.crt")
 }
 
 // start waits until the server has recovered. A server refuses to start while processes of the last one are still ending.
 func (s *server) start(t testing.TB) {
-	log := filepath.Join(s.dir, "log")
+	log := filepath.Join(s.Dir, "log")
 	run := func() {
 		cmd, exited := s.command("postgres", "-h", "127.0.0.1", "-p", fmt.Sprint(s.port), "-k", "", "-c", "ssl=on", "-c", "fsync=off",
 			"-c", "timezone=Asia/Kolkata", "-c", "datestyle=ISO,DMY"), make(chan struct{})
