@@ -8,6 +8,7 @@
 //	go run ./benchmarks/peers -jobs pipeline,count -each 2s # from producer to consumer, against Kafka Streams
 //	go run ./benchmarks/peers -clients python,typescript   # against confluent-kafka and KafkaJS
 //	go run ./benchmarks/peers -link                        # a link against MirrorMaker 2
+//	go run ./benchmarks/peers -postgres                    # the PostgreSQL sink against Debezium's JDBC sink
 //
 // What is equal: connections, bytes of a request, partitions (a stream in NATS), durability, and the way in which
 // the load generator speaks to each. All brokers run all the time; those that are not measured are idle.
@@ -49,9 +50,11 @@ type settings struct {
 	fill    bool
 	chart   string
 
-	tableRows int
-	link      bool
-	backlog   int
+	tableRows  int
+	link       bool
+	postgres   bool
+	partitions int
+	backlog    int
 }
 
 func main() {
@@ -81,9 +84,11 @@ func main() {
 	flag.StringVar(&s.flush, "flush", "fsync", "flush setting of Wasmill's topics in jobs and links: fsync, relaxed or fsync,relaxed")
 	flag.IntVar(&s.rate, "rate", 20_000, "records per second while a job's latency is measured; 0 skips that")
 	flag.BoolVar(&s.costs, "costs", false, "run jobs only at -rate, and report the CPU time, system calls and messages per 1,000 records")
-	flag.IntVar(&s.tableRows, "table-rows", defaultTableRows, "keys of each table in the lookup and rows jobs")
+	flag.IntVar(&s.tableRows, "table-rows", defaultTableRows, "keys of each table in the lookup and rows jobs, and for -postgres")
 	flag.BoolVar(&s.link, "link", false, "compare a link with MirrorMaker 2 instead of the workloads")
-	flag.IntVar(&s.backlog, "backlog", 200_000, "records that -link copies in each round")
+	flag.IntVar(&s.backlog, "backlog", 200_000, "records that -link copies, and changes that -postgres writes, in each round")
+	flag.BoolVar(&s.postgres, "postgres", false, "compare the PostgreSQL sink with Debezium's JDBC sink instead of the workloads")
+	flag.IntVar(&s.partitions, "partitions", 4, "partitions of the topic for -postgres")
 	flag.StringVar(&s.chart, "chart", "", "SVG file for a chart of the first job")
 	flag.BoolVar(&s.fill, "fill-cache", true, "fill the page cache before each workload, as on a long-running machine")
 	flag.Parse()
@@ -119,6 +124,9 @@ func compare(ctx context.Context, s settings) (err error) {
 	}
 	if s.link {
 		plan, s.peers = planLink, "kafka"
+	}
+	if s.postgres {
+		plan, s.peers = planUpserts, "kafka"
 	}
 	measureAll, err := plan(s)
 	if err != nil {
@@ -225,7 +233,7 @@ func planJobs(s settings) (func(context.Context, *contest) error, error) {
 // start runs Wasmill and the peers that are asked for. Those that run are returned with an error, too.
 func start(ctx context.Context, s settings, dir string) ([]peer, error) {
 	var flags []string
-	if s.link { // released binaries, which -binary may name, lack the flag
+	if s.link || s.postgres { // released binaries, which -binary may name, lack the flag
 		flags = []string{"--allow-outbound", "127.0.0.1"}
 	}
 	w, err := startWasmill(ctx, dir, s.binary, s.brokers, flags...)

@@ -17,8 +17,8 @@ import (
 //go:embed mirror/pom.xml
 var mirrorPOM []byte
 
-// mirrorJVM has the heap and the collector of connect-mirror-maker.sh.
-var mirrorJVM = []string{
+// connectJVM has the heap and the collector of connect-mirror-maker.sh and connect-standalone.sh.
+var connectJVM = []string{
 	"-Xms256M", "-Xmx2G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
 	"-XX:+ExplicitGCInvokesConcurrent", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
 }
@@ -77,7 +77,7 @@ func startMirrorMaker(ctx context.Context, dir string, source *kafka, t topic) (
 	}
 	var maker *thirdparty.Server
 	if err = os.WriteFile(properties, []byte(strings.Join(settings, "\n")), 0o600); err == nil {
-		maker, err = thirdparty.Spawn(ctx, filepath.Join(dir, "mirror-maker"), java, append(mirrorJVM[:len(mirrorJVM):len(mirrorJVM)],
+		maker, err = thirdparty.Spawn(ctx, filepath.Join(dir, "mirror-maker"), java, append(connectJVM[:len(connectJVM):len(connectJVM)],
 			"-cp", filepath.Join(jars, "*"), "org.apache.kafka.connect.mirror.MirrorMaker", properties, "--clusters", "new")...)
 	}
 	if err != nil {

@@ -57,6 +57,8 @@ type sample struct {
 	latencies []time.Duration
 	clients   float64 // microseconds of the load generator's CPU time per record; only for jobs and drivers
 
+	database float64 // the part of processor that PostgreSQL has used; only for -postgres
+
 	// Only jobs measure these.
 	memory float64   // peak resident MB of the servers
 	disk   float64   // bytes written to storage per record
