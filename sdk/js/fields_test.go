@@ -107,6 +107,8 @@ func TestAssignedParameter(t *testing.T) {
 		paths + `export async function each(o = {}, out) { [o] = [{...o, email: "***"}]; out.emit({key: "k"}) }`,
 		paths + `export const each = (o, out) => { [1].forEach(() => [2].forEach(() => { o &&= {...o} })); out.keep() }`,
 		paths + `function mask(o, out) { o = {...o}; Promise.resolve().then(() => out.route("a")) } export const each = (...a) => mask(...a)`,
+		paths + `export function each(o, out) { o = {...o, email: "***"}; if (o.email) out.keepValue(o); else out.route(o.email) }`,
+		paths + `export function each(o, out) { o = {...o, email: "***"}; pass(out) } const pass = out => out.keep()`,
 		"\n" + `export function transform(o, out) { o = o.json(); o.email = "***"; out.keep() }`,
 	} {
 		const want = `the function at my.js:2 assigns to its parameter "o"`
@@ -117,6 +119,10 @@ func TestAssignedParameter(t *testing.T) {
 	for _, script := range []string{
 		paths + `export function each(o, out) { const changed = {...o, email: "***"}; out.keepValue(changed) }`,
 		paths + `export function each(o = {}, out) { o.email = ["*"].map((o, i) => o = o.repeat(3))[0]; { let o; o = 1 } out.keep() }`,
+		paths + `export function each(o, out) { if (!o.email) return out.reject(1, "no"); o = {...o, email: "***"}; return out.keepValue(o) }`,
+		paths + `export function each(o, out) { o.email = "***"; out.keep() } export function send(t, out) { t = t.trim(); out.route(t) }`,
+		paths + `export function each(o, out) { o.email = trim(" ***", {keep: s => s}); out.keep() }
+			function trim(text, options) { text = text.trim(); return options.keep(text) }`,
 		`export function transform(o, out) { o = o.json(); o.email = "***"; out.keepValue(o) }`,
 	} {
 		call{script, masked}.check(t, conformance.Run(t, module(t, script), `{}`, record.Record{Value: []byte(`{"email":"a@b.c","z":0}`)}))

@@ -3,8 +3,9 @@
 
 /* What a function and its closures do with its first two parameters. */
 typedef struct {
-    int stores;  /* to the first */
-    bool passes; /* calls keep or route of the second */
+    bool is_each; /* the second is known to be out */
+    int stores;   /* to the first */
+    bool passes;  /* see may_pass */
 } parameter_use;
 
 /* variable_of returns the index of the argument that an instruction uses, or that of the variable of a closure, or -1. */
@@ -15,22 +16,30 @@ static int variable_of(const uint8_t *pc, bool in_closure) {
     return *pc == (in_closure ? OP_make_var_ref_ref : OP_make_arg_ref) ? get_u16(pc + 5) : -1;
 }
 
-static bool names_passing_method(JSContext *ctx, const uint8_t *pc) {
+static bool loads(const uint8_t *pc) { return short_opcode_info(*pc).n_pop == 0 && short_opcode_info(*pc).n_push == 1; }
+
+static const uint8_t *after(const uint8_t *pc) { return pc + short_opcode_info(*pc).size; }
+
+/* may_pass reports whether the code that follows a load of the second parameter can pass on the original record. A method that gets
+ * the first parameter does not, as in out.keepValue(order) or out.route(topic). */
+static bool may_pass(JSContext *ctx, const uint8_t *pc, bool in_closure, int first, bool is_each) {
+    if (*pc != OP_get_field2) return is_each;
+    const uint8_t *argument = after(pc);
+    if (first >= 0 && variable_of(argument, in_closure) == first && loads(argument) &&
+        (*after(argument) == OP_call_method || *after(argument) == OP_tail_call_method))
+        return false;
     char buffer[ATOM_GET_STR_BUF_SIZE];
-    const char *name = *pc == OP_get_field2 ? JS_AtomGetStr(ctx, buffer, sizeof buffer, get_u32(pc + 1)) : "";
-    return strcmp(name, "keep") == 0 || strcmp(name, "route") == 0;
+    const char *name = JS_AtomGetStr(ctx, buffer, sizeof buffer, get_u32(pc + 1));
+    return is_each ? strcmp(name, "reject") != 0 : strcmp(name, "keep") == 0 || strcmp(name, "route") == 0;
 }
 
 /* find_uses takes the indexes that the two parameters have in this code, or -1. */
 static void find_uses(JSContext *ctx, JSFunctionBytecode *code, bool in_closure, int first, int second, parameter_use *use) {
-    for (const uint8_t *pc = code->byte_code_buf, *end = pc + code->byte_code_len, *next; pc < end; pc = next) {
-        const JSOpCode *info = &short_opcode_info(*pc);
+    for (const uint8_t *pc = code->byte_code_buf, *end = pc + code->byte_code_len; pc < end; pc = after(pc)) {
         int variable = variable_of(pc, in_closure);
-        bool loads = info->n_pop == 0 && info->n_push == 1;
-        next = pc + info->size;
         if (variable < 0) continue;
-        use->stores += variable == first && !loads;
-        use->passes |= variable == second && loads && names_passing_method(ctx, next);
+        use->stores += variable == first && !loads(pc);
+        use->passes |= variable == second && loads(pc) && may_pass(ctx, after(pc), in_closure, first, use->is_each);
     }
     for (int i = 0; i < code->cpool_count; i++) {
         if (JS_VALUE_GET_TAG(code->cpool[i]) != JS_TAG_FUNCTION_BYTECODE) continue;
@@ -46,9 +55,8 @@ static void find_uses(JSContext *ctx, JSFunctionBytecode *code, bool in_closure,
     }
 }
 
-static void check_code(JSContext *ctx, JSFunctionBytecode *code, bool always_passes) {
-    parameter_use use = {.stores = code->defined_arg_count == 0 ? -1 : 0, /* a default or a rest is stored once */
-                         .passes = always_passes};
+static void check_code(JSContext *ctx, JSFunctionBytecode *code, bool is_each) {
+    parameter_use use = {.is_each = is_each, .stores = code->defined_arg_count == 0 ? -1 : 0}; /* a default or a rest is stored once */
     if (code->arg_count < 2) return;
     find_uses(ctx, code, false, 0, 1, &use);
     if (use.stores <= 0 || !use.passes) return;
@@ -57,7 +65,7 @@ static void check_code(JSContext *ctx, JSFunctionBytecode *code, bool always_pas
     const char *place = source_locate(JS_AtomGetStr(ctx, file, sizeof file, code->filename), &line, &column, source);
     snprintf(message, sizeof message,
              "the function at %s:%d assigns to its parameter \"%s\", which does not change the record; "
-             "use another variable, as in: const changed = {...value, email: null}; out.keepValue(changed)",
+             "use another variable, and out.keepValue(changed) to store a changed copy",
              place, line, JS_AtomGetStr(ctx, name, sizeof name, code->vardefs[0].var_name));
     stop(message);
 }
