@@ -87,12 +87,14 @@ def transform(v, out, record): exec(record.key)
 func TestAssignedParameter(t *testing.T) {
 	const declared, masked = "import wasmill\n@wasmill.paths('email')\n", `{"email":"***","z":0}`
 	for script, line := range map[string]string{
-		declared + "def transform(o, out): o = o | {'email': '***'}; out.keep()":                                    "2",
-		declared + "def transform(o, out): o = {**o, 'email': '***'}; out.emit(key='k')":                            "2",
-		declared + "def transform(o, out):\n def mask():\n  nonlocal o\n  o = o.copy()\n mask(); out.keep()":        "2",
-		declared + "def transform(o, out): mask(o, out)\ndef mask(o, out): o = o.copy(); out.route('a')":            "4",
-		declared + "def transform(o, out): A().f(o, out)\nclass A:\n def f(self, o, out): o = o.copy(); out.keep()": "5",
-		"def transform(o, out): o = o.json(); o['email'] = '***'; out.keep()":                                       "1",
+		declared + "def transform(o, out): o = o | {'email': '***'}; out.keep()":                                     "2",
+		declared + "def transform(o, out): o = {**o, 'email': '***'}; out.emit(key='k')":                             "2",
+		declared + "def transform(o, out):\n def mask():\n  nonlocal o\n  o = o.copy()\n mask(); out.keep()":         "2",
+		declared + "def transform(o, out): mask(o, out)\ndef mask(o, out): o = o.copy(); out.route('a')":             "4",
+		declared + "def transform(o, out): A().f(o, out)\nclass A:\n def f(self, o, out): o = o.copy(); out.keep()":  "5",
+		declared + "def transform(o, out): o = o.copy(); out.keep_value(o) if o['email'] else out.route(o['email'])": "2",
+		declared + "def transform(o, out): o = o.copy(); keep(out)\ndef keep(out): out.keep()":                       "2",
+		"def transform(o, out): o = o.json(); o['email'] = '***'; out.keep()":                                        "1",
 	} {
 		want := "the function at my.py:" + line + ` assigns to its parameter "o"`
 		if _, err := conformance.LoadInto(t, shared, module(t, script, nil), `{}`); err == nil || !strings.Contains(err.Error(), want) {
@@ -103,6 +105,8 @@ func TestAssignedParameter(t *testing.T) {
 		declared + "def transform(o, out): changed = o | {'email': '***'}; out.keep_value(changed)",
 		declared + "def transform(o, out): o |= {'email': '***'}; [o for o in 'ab']; out.keep()",
 		declared + "def transform(o, out): o['email'] = stars('*', 3); out.keep()\ndef stars(s, n): s = s * n; return s",
+		declared + "def transform(o, out):\n if not o['email']: return out.reject(1, 'no')\n o = o | {'email': '***'}; out.keep_value(o)",
+		declared + "def transform(o, out): o['email'] = '***'; out.keep()\ndef send(t, out): t = t.strip(); out.route(t)",
 		"def transform(o, out): o = o.json(); o['email'] = '***'; out.keep_value(o)",
 	} {
 		if got := outcome(load(t, script, nil).Run(record.Record{Value: []byte(`{"email":"a@b.c","z":0}`)})); got != masked {

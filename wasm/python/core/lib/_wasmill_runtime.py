@@ -7,7 +7,7 @@ import sys
 _VALUE, _ALL_FIELDS = 2, 15
 _VARARGS = 0x04
 _SUSPENDS = 0x20 | 0x80 | 0x200  # the flags of generators, coroutines and asynchronous generators
-_LOAD_FAST, _STORE_FAST, _LOAD_DEREF, _STORE_DEREF = 124, 125, 137, 138  # opcodes of CPython 3.11
+_LOAD_FAST, _STORE_FAST, _LOAD_DEREF, _STORE_DEREF, _PRECALL = 124, 125, 137, 138, 166  # opcodes of CPython 3.11
 _EXTENDED_ARG, _LOAD_METHOD, _BINARY_OP, _INPLACE_OR = 144, 160, 122, 20  # the last is an argument of _BINARY_OP
 _PASSING_METHODS = {"keep", "route"}
 _MAX_MESSAGE, _MAX_LIBRARY_FRAMES, _MAX_OWN_FRAMES = 400, 3, 8  # the broker keeps 1024 bytes
@@ -77,16 +77,12 @@ def _check_parameters(script: object, transform: object, declares: bool) -> None
     own = getattr(transform, "__code__", None)
     for code in ([own] if own else []) + (_with_inner(script) if declares else []):
         names = [name for name in code.co_varnames[: code.co_argcount] if name != "self"]
-        always_passes = declares and code is own
-        may_pass = always_passes or any(_PASSING_METHODS.intersection(inner.co_names) for inner in _with_inner(code))
-        if len(names) < 2 or not may_pass:
-            continue
-        stored, passing = _find_uses(code, set(names[:2]))
-        if names[0] in stored and (always_passes or names[1] in passing):
+        is_each = declares and code is own
+        may_pass = is_each or any(_PASSING_METHODS.intersection(inner.co_names) for inner in _with_inner(code))
+        if len(names) >= 2 and may_pass and all(_find_uses(code, names[0], names[1], is_each)):
             raise TypeError(
                 f'the function at {_place(code.co_filename, code.co_firstlineno)} assigns to its parameter "{names[0]}", '
-                "which does not change the record; use another variable, as in: "
-                'changed = value | {"email": None}; out.keep_value(changed)'
+                "which does not change the record; use another variable, and out.keep_value(changed) to store a changed copy"
             )
 
 
@@ -98,23 +94,42 @@ def _with_inner(code: object) -> list:
     return [code] + [nested for inner in _inner(code) for nested in _with_inner(inner)]
 
 
-def _find_uses(code: object, names: set[str]) -> tuple[set[str], set[str]]:
-    """Returns the variables among names that code and its closures assign to, and those whose keep or route they call."""
-    stored, passing = set(), set()
-    previous, high, instructions = (0, 0), 0, code.co_code
-    for op, low in zip(instructions[::2], instructions[1::2], strict=True):
+def _instructions(code: object) -> list[tuple[int, int | str]]:
+    """Returns each operation with its argument, or the name that it stands for. A cell counts as a local variable."""
+    found, high = [], 0
+    for op, low in zip(code.co_code[::2], code.co_code[1::2], strict=True):
         argument, high = high << 8 | low, high << 8 | low if op == _EXTENDED_ARG else 0
-        if op in (_STORE_FAST, _STORE_DEREF) and previous != (_BINARY_OP, _INPLACE_OR):  # |= changes a dict in place
-            stored.add(code._varname_from_oparg(argument))
-        elif op == _LOAD_METHOD and previous[0] in (_LOAD_FAST, _LOAD_DEREF) and code.co_names[argument] in _PASSING_METHODS:
-            passing.add(code._varname_from_oparg(previous[1]))
-        if op not in (0, _EXTENDED_ARG):  # 0 is a cache entry
-            previous = op, argument
+        if op in (_LOAD_FAST, _LOAD_DEREF):
+            found.append((_LOAD_FAST, code._varname_from_oparg(argument)))
+        elif op in (_STORE_FAST, _STORE_DEREF):
+            found.append((_STORE_FAST, code._varname_from_oparg(argument)))
+        elif op not in (0, _EXTENDED_ARG):  # 0 is a cache entry
+            found.append((op, code.co_names[argument] if op == _LOAD_METHOD else argument))
+    return found
+
+
+def _find_uses(code: object, first: str | None, second: str | None, is_each: bool) -> tuple[bool, bool]:
+    """Reports whether code or its closures assign to first, and whether they can pass on the original record through second.
+
+    A method that gets first does not, as in out.keep_value(order) or out.route(topic). With is_each, second is out.
+    """
+    stores = passes = False
+    instructions = _instructions(code)
+    for at, instruction in enumerate(instructions):
+        if instruction == (_STORE_FAST, first):
+            stores |= instructions[at - 1] != (_BINARY_OP, _INPLACE_OR)  # |= changes a dict in place
+        elif instruction == (_LOAD_FAST, second):
+            op, method = instructions[at + 1]
+            if op != _LOAD_METHOD:
+                passes |= is_each
+            elif instructions[at + 2 : at + 4] != [(_LOAD_FAST, first), (_PRECALL, 1)]:
+                passes |= method != "reject" if is_each else method in _PASSING_METHODS
     for inner in _inner(code):
-        if captured := names.intersection(inner.co_freevars):
-            inner_stored, inner_passing = _find_uses(inner, captured)
-            stored, passing = stored | inner_stored, passing | inner_passing
-    return stored & names, passing & names
+        inner_first, inner_second = (name if name in inner.co_freevars else None for name in (first, second))
+        if inner_first or inner_second:
+            inner_stores, inner_passes = _find_uses(inner, inner_first, inner_second, is_each)
+            stores, passes = stores or inner_stores, passes or inner_passes
+    return stores, passes
 
 
 def configure(config: str) -> None:
