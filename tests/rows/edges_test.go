@@ -232,7 +232,7 @@ func TestRowsOverTheLimitOfStatePauseAndLoseNothing(t *testing.T) {
 	t.Parallel()
 	s := siteWith(t, harness.Options{Args: []string{"--max-state-bytes", "1MiB"}})
 	s.table("orders", 1)
-	s.derive("sums", from("orders", sumBy("value.g"), onlySum), 1)
+	s.derive("sums", from("orders", stage("aggregate", `{"by":"value.g","fields":["amount"],"distinct":["note"]}`), onlySum), 1)
 	const rows = 8
 	for i := range rows {
 		s.write("orders", row(fmt.Sprint(i), fmt.Sprintf(`{"g":"x","amount":1,"note":%q}`, strings.Repeat("n", 200_000))))
