@@ -28,6 +28,8 @@ type DeploymentSwitch struct {
 	AllowMixed []string `json:"allow_mixed,omitempty"`
 	// Also rebuild a derivation whose source no longer has all records that its results stem from.
 	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
+	// Rebuild each derivation whose stages change, instead of applying them only to later records.
+	Rebuild bool `json:"rebuild,omitempty"`
 	// How long a step may make no progress before the switch is refused. Default: 20000.
 	DrainTimeoutMS int64 `json:"drain_timeout_ms,omitempty"`
 	// How long producers may wait for steps and transactions in one attempt. Default: 4000.

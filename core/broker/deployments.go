@@ -106,7 +106,7 @@ func (d Deployments) Switch(ctx context.Context, id uint64, s api.DeploymentSwit
 			return nil, b.redact.Refusal(ctx, errcode.From(err).With("change", n))
 		}
 	}
-	if err := draft.checkRebuilds(ctx); err != nil {
+	if err := draft.completeRebuilds(ctx); err != nil {
 		return nil, b.redact.Refusal(ctx, err)
 	}
 	if err := b.checker.RefuseMistakes(ctx, draft.Image, draft.Staged()); err != nil {

@@ -160,11 +160,20 @@ func (d *drafter) derivation(ctx context.Context, c api.DeploymentChange) error 
 	defer keep()
 	put, err := d.b.derivations.On(d.Image).DerivationCommand(reviewed, c.Name, spec, c.Version)
 	put.Mixed = put.Rows != nil && d.allowed(c.Name).AllowMixed
-	if err = d.addChecked(put, err); !metadata.NeedsRebuild(err) {
-		return err
+	if err != nil || !d.request.Rebuild || !d.changesStages(put) {
+		if err = d.addChecked(put, err); !metadata.NeedsRebuild(err) {
+			return err
+		}
 	}
 	request := admin.RebuildRequest{Name: c.Name, Spec: spec, Expected: c.Version, Allow: d.allowed(c.Name)}
 	return d.addChecked(d.b.derivations.RebuildCommand(ctx, d.Image, request))
+}
+
+// changesStages reports whether a command gives an existing derivation other stages.
+func (d *drafter) changesStages(put metadata.PutDerivation) bool {
+	_, result, err := metadata.Apply(d.Image, metadata.Entry{Command: put})
+	old := d.Image.Derivation(put.Name)
+	return old != nil && (err != nil || !metadata.SameStages(old.Stages, result.Derivation.Stages))
 }
 
 // allowed returns what the rebuild of a derivation may do.
@@ -172,14 +181,12 @@ func (d *drafter) allowed(name string) api.RebuildSpec {
 	return allowedInChange(slices.Contains(d.request.AllowMixed, name), d.request.AllowDataLoss)
 }
 
-// checkRebuilds follows the last change, because a rebuild must suit the whole new flow.
-func (d *drafter) checkRebuilds(ctx context.Context) error {
-	for change, name := range d.Rebuilds() {
-		if err := d.b.derivations.CheckRebuild(ctx, d.Image, name, d.allowed(name)); err != nil {
-			return errcode.From(err).With("change", change)
-		}
-	}
-	return nil
+// completeRebuilds follows the last change, because a rebuild must suit the whole new flow.
+func (d *drafter) completeRebuilds(ctx context.Context) error {
+	return d.CompleteRebuilds(func(c metadata.BeginRebuild) (metadata.BeginRebuild, error) {
+		request := Rebuilds{d.b}.request(ctx, c.Put.Name, api.DerivationSpec{}, nil, d.allowed(c.Put.Name))
+		return d.b.derivations.CompleteRebuild(ctx, d.Image, c, request)
+	})
 }
 
 func (d *drafter) connector(ctx context.Context, c api.DeploymentChange) error {

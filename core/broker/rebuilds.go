@@ -36,7 +36,8 @@ func allowedInChange(mixed, dataLoss bool) api.RebuildSpec {
 // Rebuilds recomputes the results of derivations beside the running versions.
 type Rebuilds struct{ Broker *Broker }
 
-// Start starts the rebuild of a derivation with its stages, or joins the one in progress. It needs the permissions of a replay.
+// Start starts the rebuild of a derivation, or joins the one in progress. It needs the permissions of a replay, and for new stages
+// those of a change.
 func (r Rebuilds) Start(ctx context.Context, name string, spec api.RebuildSpec, expected *uint64) (*api.Derivation, error) {
 	b := r.Broker
 	if err := b.rules.AlterDerivation(ctx, name, api.DerivationChange{StartFrom: api.StartEarliest}); err != nil {
@@ -55,6 +56,10 @@ func (r Rebuilds) start(ctx context.Context, name, from string, allow api.Rebuil
 	ctx, tab := b.quotas.Open(ctx)
 	defer tab.ChargeFuel()
 	spec, err := b.derivations.Definition(ctx, name)
+	if err == nil && len(allow.Stages) > 0 {
+		spec.Stages = allow.Stages
+		spec, err = b.rules.Derivation(ctx, name, spec)
+	}
 	if err == nil {
 		spec.Stages, err = b.stageTables.complete(ctx, spec.Stages)
 	}
@@ -64,7 +69,14 @@ func (r Rebuilds) start(ctx context.Context, name, from string, allow api.Rebuil
 	if spec.Reads, spec.StartFrom = allow.Reads, from; allow.AllowMixed || allow.AllowDuplicates {
 		ctx = AllowMixed(ctx)
 	}
-	return b.derivations.Rebuild(ctx, admin.RebuildRequest{Name: name, Spec: spec, Expected: expected, Allow: allow})
+	return b.derivations.Rebuild(ctx, r.request(ctx, name, spec, expected, allow))
+}
+
+// request lets a rebuild include the derivations that the caller may replay.
+func (r Rebuilds) request(ctx context.Context, name string, spec api.DerivationSpec, expected *uint64, allow api.RebuildSpec) admin.RebuildRequest {
+	return admin.RebuildRequest{Name: name, Spec: spec, Expected: expected, Allow: allow, Permits: func(other string) bool {
+		return r.Broker.rules.AlterDerivation(ctx, other, api.DerivationChange{StartFrom: api.StartEarliest}) == nil
+	}}
 }
 
 // Cancel ends a rebuild that has not begun to write its results.
@@ -78,7 +90,7 @@ func (r Rebuilds) Cancel(ctx context.Context, name string) error {
 // replace makes an authorized change that the metadata has refused in place, and waits for it for a while.
 func (r Rebuilds) replace(ctx context.Context, name string, spec api.DerivationSpec, expected *uint64) (*api.Derivation, error) {
 	allow := allowedInChange(ctx.Value(allowMixedKey{}) != nil, ctx.Value(allowDataLossKey{}) != nil)
-	id, err := r.Broker.derivations.Rebuild(ctx, admin.RebuildRequest{Name: name, Spec: spec, Expected: expected, Allow: allow})
+	id, err := r.Broker.derivations.Rebuild(ctx, r.request(ctx, name, spec, expected, allow))
 	if err != nil {
 		return nil, err
 	}

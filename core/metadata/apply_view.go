@@ -79,7 +79,7 @@ func viewVersion(v *View) uint64 {
 // continueFrom copies what a new version keeps of the previous one.
 func (d *Derivation) continueFrom(old *Derivation, agreed int) {
 	d.ID, d.SourcePartitions, d.Paused = old.ID, old.SourcePartitions, old.Paused && old.Halted == ""
-	d.FirstID, d.Skips, d.OrderedLate = old.FirstID, old.Skips, old.OrderedLate
+	d.FirstID, d.Skips, d.OrderedLate, d.Superseded = old.FirstID, old.Skips, old.OrderedLate, old.Superseded
 	d.Routed, d.RoutesNoted, d.Inputs = old.Routed, old.RoutesNoted, old.Inputs
 	if agreed >= FlowVersion { // a resume acknowledges discarded records, and a new version must not
 		d.Resumed = old.Resumed

@@ -210,6 +210,9 @@ func SetDeadline(topic string, deadline time.Duration) Command {
 	return Extend(AlterTopic{Name: topic, Config: map[string]*string{keyMaxCompactionLag: text}})
 }
 
+// UsesAppendTime reports whether the topic replaces the timestamps of its records.
+func (t *Topic) UsesAppendTime() bool { return setsAppendTime(t.Config) }
+
 func setsAppendTime(set map[string]string) bool {
 	return strings.TrimSpace(set[keyTimestampType]) == logAppendTime
 }

@@ -170,7 +170,7 @@ func (i *Image) Derivations() []*Derivation { return sorted(i.derivations) }
 // Derived reports whether a derivation reads from one of the topics that match, without listing all of them.
 func (i *Image) Derived(match func(topic string) bool) bool {
 	for _, d := range i.derivations.All() {
-		if slices.ContainsFunc(d.Sources(), match) || d.Shuffle != nil && match(d.Shuffle.Topic()) ||
+		if slices.ContainsFunc(d.Sources(), match) || match(d.Latest().Topic) || d.Shuffle != nil && match(d.Shuffle.Topic()) ||
 			d.Latest().Shuffle != nil && match(d.Latest().Shuffle.Topic()) {
 			return true
 		}

@@ -266,6 +266,12 @@ type Derivation struct {
 	// Rebuild is set while the derivation is being rebuilt, and StandIns in the copy of that rebuild.
 	Rebuild  *Rebuild  `json:"rebuild,omitempty"`
 	StandIns []StandIn `json:"stand_ins,omitempty"`
+	// Follows means that the copy never passes the old version, and takes over at the same offsets and stream time.
+	Follows bool `json:"follows,omitempty"`
+	// Backfill is set in a copy whose source is being recomputed too.
+	Backfill *Backfill `json:"backfill,omitempty"`
+	// Superseded means that a rebuild has left the events of an earlier version in its outputs, and has not accepted that mixture.
+	Superseded bool `json:"superseded,omitempty"`
 	// Inputs lists the sources if there are several. Topic is then the first of them.
 	Inputs []Input `json:"inputs,omitempty"`
 	// Shuffle is set if the derivation is repartitioned. Step is set only in the results of Steps.

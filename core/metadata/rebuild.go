@@ -2,9 +2,7 @@ package metadata
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -19,7 +17,7 @@ import (
 // RebuildPhase says which parts of a rebuild run.
 type RebuildPhase string
 
-// The phases, in their order.
+// The phases, in their order. For a copy that Follows, see Derivation.Aligns instead.
 const (
 	RebuildWaiting   RebuildPhase = "waiting"   // for rebuilds upstream; both versions run
 	RebuildBuilding  RebuildPhase = "building"  // both versions run
@@ -55,31 +53,21 @@ type Rebuild struct {
 	// rows that producers have written to an output.
 	Mixed bool `json:"mixed,omitempty"`
 	Lossy bool `json:"lossy,omitempty"`
-}
-
-// StandIn is an internal topic that gets the records which a copy has for a topic.
-type StandIn struct {
-	Topic   string `json:"topic"`
-	Letters bool   `json:"letters,omitempty"` // they are dead letters, and not rows
-	Name    string `json:"name,omitempty"`    // of the internal topic; a command omits it
-}
-
-// IsCopy reports whether d is the copy of a rebuild, or one of its steps.
-func (d *Derivation) IsCopy() bool { return len(d.StandIns) > 0 }
-
-// StandInFor returns the name of the stand-in that a copy has for a topic, or "".
-func (d *Derivation) StandInFor(topic string) string {
-	for _, s := range d.StandIns {
-		if s.Topic == topic {
-			return s.Name
-		}
-	}
-	return ""
+	// Cause is the id of the copy whose rebuild has started this one, or 0.
+	Cause uint64 `json:"cause,omitempty"`
+	// Until has, by source partition, the offset up to which the old version reads while it Aligns.
+	Until []int64 `json:"until,omitempty"`
 }
 
 // Rests reports whether the tasks of a derivation or step write nothing: it is paused, or a rebuild is replacing it.
 func (d *Derivation) Rests() bool {
-	return d.Paused || d.Rebuild != nil && (d.Rebuild.Frozen || RebuildBuilding.Before(d.Rebuild.Phase))
+	return d.Paused || d.Rebuild != nil && (d.Rebuild.Frozen || RebuildBuilding.Before(d.Rebuild.Phase) && !d.Aligns())
+}
+
+// Aligns reports whether a rebuild is bringing this version and the other one to the same offsets and stream time. The heads then
+// read only as far as the rebuild lets them, and only its ticks advance stream time.
+func (d *Derivation) Aligns() bool {
+	return d.Follows && d.Held || d.Rebuild != nil && d.Rebuild.Copy.Follows && RebuildBuilding.Before(d.Rebuild.Phase)
 }
 
 // Latest returns the copy of a derivation that is being rebuilt, and otherwise the derivation.
@@ -90,10 +78,10 @@ func (d *Derivation) Latest() *Derivation {
 	return d
 }
 
-// Running returns every derivation, each followed by its copy if it has one.
+// Running returns every derivation, each followed by its copy if that has begun.
 func (i *Image) Running() (all []*Derivation) {
 	for _, d := range i.Derivations() {
-		if all = append(all, d); d.Rebuild != nil {
+		if all = append(all, d); d.Rebuild != nil && !d.Rebuild.Copy.AwaitsBackfill() {
 			all = append(all, d.Rebuild.Copy)
 		}
 	}
@@ -115,7 +103,7 @@ func (i *Image) Rebuilt(name string) *Image {
 		return i
 	}
 	next := *i
-	if _, err := next.finishRebuild(d, d.UpdatedAt); err != nil {
+	if _, err := next.finishRebuild(d, nil, d.UpdatedAt); err != nil {
 		return i
 	}
 	next.history = i.historyAfter(&next)
@@ -129,7 +117,7 @@ func (i *Image) withCopy(changed *Derivation) *Derivation {
 	r := d.Rebuild
 	if changed.Halted != "" && r.Copy.Halted == "" && r.Phase != RebuildWriting {
 		changed.Held, changed.HeldTail = false, false
-		r.Phase, r.Problem = RebuildWaiting, ""
+		r.Phase, r.Problem, r.Until = RebuildWaiting, "", nil
 		r.Attempt++
 	}
 	r.Copy = changed
@@ -142,6 +130,11 @@ type BeginRebuild struct {
 	// Put would create the copy if the derivation did not exist. Its Expected is the version of the derivation.
 	Put      PutDerivation `json:"put"`
 	StandIns []StandIn     `json:"stand_ins"`
+	Follows  bool          `json:"follows,omitempty"` // as in Derivation
+	// Backfills gives the copy a Backfill.
+	Backfills bool `json:"backfills,omitempty"`
+	// Others start with it, if it changes anything.
+	Others []BeginRebuild `json:"others,omitempty"`
 	// The following fields are as in Rebuild.
 	StartFrom string `json:"start_from"`
 	Frozen    bool   `json:"frozen,omitempty"`
@@ -149,8 +142,8 @@ type BeginRebuild struct {
 	Lossy     bool   `json:"lossy,omitempty"`
 }
 
-// AdvanceRebuild moves a rebuild to a later phase, or notes a problem. It is refused with VERSION_CONFLICT if the rebuild has
-// ended, or has another attempt.
+// AdvanceRebuild moves a rebuild to a later phase, ends its backfill, or sets its Until or its Problem. It is refused with
+// VERSION_CONFLICT if the rebuild has ended, or has another attempt.
 type AdvanceRebuild struct {
 	ID      uint64 `json:"id"` // of the copy
 	Attempt uint64 `json:"attempt"`
@@ -158,6 +151,11 @@ type AdvanceRebuild struct {
 	Claims  bool         `json:"claims,omitempty"`
 	Phase   RebuildPhase `json:"phase,omitempty"`
 	Problem string       `json:"problem,omitempty"`
+	Until   []int64      `json:"until,omitempty"`
+	// Backfilled means that the copy has read the stand-in of its source.
+	Backfilled bool `json:"backfilled,omitempty"`
+	// Ends comes with RebuildDone. It has the end offsets of the outputs of events.
+	Ends map[string][]int64 `json:"ends,omitempty"`
 }
 
 // CancelRebuild removes the copy of a derivation.
@@ -170,6 +168,21 @@ func (AdvanceRebuild) kind() (string, int) { return "advance_rebuild", 1 }
 func (CancelRebuild) kind() (string, int)  { return "cancel_rebuild", 1 }
 
 func (c BeginRebuild) apply(next *Image, at time.Time) (Result, error) {
+	result, err := c.begin(next, 0, at)
+	if !result.Changed {
+		return result, err
+	}
+	for _, other := range c.Others {
+		if _, err := other.begin(next, result.Derivation.Rebuild.Copy.ID, at); err != nil {
+			return Result{}, err
+		}
+	}
+	next.cancelOrphans(at)
+	return result, nil
+}
+
+// begin ignores Others. cause is as in Rebuild.
+func (c BeginRebuild) begin(next *Image, cause uint64, at time.Time) (Result, error) {
 	old := next.Derivation(c.Put.Name)
 	if err := c.check(old); err != nil {
 		return Result{}, err
@@ -184,7 +197,8 @@ func (c BeginRebuild) apply(next *Image, at time.Time) (Result, error) {
 	d, fresh := *old, *made.Derivation
 	if r := old.Rebuild; r != nil {
 		same := SameStages(r.Copy.Stages, fresh.Stages) && r.Copy.Reading == fresh.Reading && r.Copy.StartFrom == fresh.StartFrom &&
-			r.Copy.IdleTimeoutMS == fresh.IdleTimeoutMS && (r.Mixed || !c.Mixed)
+			r.Copy.IdleTimeoutMS == fresh.IdleTimeoutMS && (r.Mixed || !c.Mixed) &&
+			(cause == 0 || !c.Backfills && r.Mixed == c.Mixed) // it may have read other events than those that are now recomputed
 		if same && (r.Copy.Halted == "" || r.Phase == RebuildWriting) {
 			return Result{Derivation: old}, nil
 		}
@@ -194,6 +208,9 @@ func (c BeginRebuild) apply(next *Image, at time.Time) (Result, error) {
 		c.Frozen = c.Frozen || r.Frozen
 	}
 	fresh.succeed(old)
+	if fresh.Follows = c.Follows; c.Backfills {
+		fresh.Backfill = &Backfill{Topic: old.Topic}
+	}
 	for _, s := range c.StandIns {
 		if err := trial.addStandIn(&fresh, s, at); err != nil {
 			return Result{}, err
@@ -201,6 +218,7 @@ func (c BeginRebuild) apply(next *Image, at time.Time) (Result, error) {
 	}
 	d.Rebuild = &Rebuild{
 		Copy: &fresh, Phase: RebuildWaiting, StartedAt: at, StartFrom: c.StartFrom, Frozen: c.Frozen, Mixed: c.Mixed, Lossy: c.Lossy,
+		Cause: cause,
 	}
 	d.UpdatedAt = at
 	trial.putDerivation(&d)
@@ -249,41 +267,6 @@ func (d *Derivation) succeed(old *Derivation) {
 	}
 }
 
-// addStandIn creates the stand-in of a topic for a copy that is not shared yet.
-func (i *Image) addStandIn(d *Derivation, s StandIn, at time.Time) error {
-	target, err := i.mustTopic(s.Topic)
-	if err != nil || d.StandInFor(s.Topic) != "" {
-		return err
-	}
-	s.Name = fmt.Sprintf("%s%d_output_%d", StateTopicPrefix, d.ID, len(d.StandIns))
-	if err := i.checkNewName("topic", s.Name); err != nil {
-		return err
-	}
-	t := &Topic{
-		ID: i.nextTopic, Name: s.Name, Partitions: target.Partitions, Replication: target.Replication, CreatedAt: at,
-		Config: map[string]string{
-			keyRetentionMs: "-1", keyRetentionBytes: "-1", keySegmentBytes: "33554432", keyMaxMessageBytes: strconv.Itoa(maxMaxMessageBytes),
-		},
-	}
-	if !s.Letters {
-		t.Config[keyCleanupPolicy] = string(CleanupCompact)
-	}
-	for _, a := range target.Assignments {
-		t.Assignments = append(t.Assignments, Assignment{Replicas: a.Wanted()})
-	}
-	i.nextTopic++
-	i.putTopic(t)
-	d.StandIns = append(slices.Clip(d.StandIns), s)
-	return nil
-}
-
-// dropStandIns deletes the stand-ins of a copy.
-func (i *Image) dropStandIns(d *Derivation) {
-	for _, s := range d.StandIns {
-		_, _ = DeleteTopic{Name: s.Name}.apply(i, time.Time{}) // nothing else uses it
-	}
-}
-
 // removeDerivation removes a derivation with its rebuild.
 func (i *Image) removeDerivation(d *Derivation) {
 	i.derivations = i.derivations.Without(d.Name)
@@ -298,6 +281,7 @@ func (i *Image) removeDerivation(d *Derivation) {
 // rely on its masks, so those that are still waiting pause.
 func (i *Image) abandon(d *Derivation, at time.Time) {
 	i.removeDerivation(d)
+	i.cancelOrphans(at)
 	if d.Rebuild == nil || !d.Rebuild.Frozen {
 		return
 	}
@@ -325,12 +309,21 @@ func (c AdvanceRebuild) apply(next *Image, at time.Time) (Result, error) {
 	}
 	switch {
 	case c.Phase == RebuildDone && r.Phase == RebuildWriting:
-		return next.finishRebuild(&d, at)
+		return next.finishRebuild(&d, c.Ends, at)
 	case c.Phase != RebuildDone && r.Phase.Before(c.Phase):
 		r.Phase, r.Problem, r.Copy = c.Phase, "", new(*r.Copy)
 		r.Copy.Held, r.Copy.HeldTail = RebuildStopping.Before(c.Phase), RebuildDraining.Before(c.Phase)
+		if r.Copy.Follows && RebuildBuilding.Before(c.Phase) {
+			r.Copy.Held, r.Copy.HeldTail = true, true
+		}
 	case c.Phase != "":
 		return Result{}, errcode.New(errcode.VersionConflict, "the rebuild of derivation %s is %s", d.Name, r.Phase)
+	case c.Backfilled && r.Copy.Backfills():
+		defer next.dropStandIn(r.Copy.Topic) // once the copy no longer names it
+		r.Copy = new(*r.Copy)
+		r.Copy.Topic = r.Copy.Backfill.Topic
+	case c.Until != nil:
+		r.Until = c.Until
 	case !c.Claims:
 		r.Problem = c.Problem
 	}
@@ -340,10 +333,13 @@ func (c AdvanceRebuild) apply(next *Image, at time.Time) (Result, error) {
 }
 
 // finishRebuild makes the copy the derivation. The pause of a user and the holds of a deployment stay.
-func (i *Image) finishRebuild(old *Derivation, at time.Time) (Result, error) {
+func (i *Image) finishRebuild(old *Derivation, ends map[string][]int64, at time.Time) (Result, error) {
+	i.beginBackfills(old.Rebuild.Copy, ends)
 	i.removeDerivation(old)
 	d := *old.Rebuild.Copy
-	d.StandIns, d.StartFrom, d.FirstID, d.UpdatedAt = nil, old.Rebuild.StartFrom, cmp.Or(old.FirstID, old.ID), at
+	d.Superseded = !old.Rebuild.Mixed && slices.ContainsFunc(d.StandIns, func(s StandIn) bool { return s.Events })
+	d.Topic, d.StandIns, d.Follows, d.Backfill = old.Topic, nil, false, nil
+	d.StartFrom, d.FirstID, d.UpdatedAt = old.Rebuild.StartFrom, cmp.Or(old.FirstID, old.ID), at
 	d.Paused, d.Held, d.HeldTail = d.Paused || old.Paused && old.Halted == "", old.Held, old.HeldTail
 	if d.Version < old.Version { // the old version has repartitioned itself meanwhile
 		if err := i.renewShuffle(&d, at); err != nil {

@@ -47,3 +47,41 @@ func TestRebuildReplacesTheDerivationOnlyAtItsEnd(t *testing.T) {
 		t.Fatalf("the derivation is %+v", d)
 	}
 }
+
+func TestStandInOutlivesItsRebuildUntilItIsRead(t *testing.T) {
+	begin := func(name, source, output string) BeginRebuild {
+		return BeginRebuild{
+			Put:      PutDerivation{Name: name, Topic: source, Output: output, Stages: []Stage{{Module: "filter"}}},
+			StandIns: []StandIn{{Topic: output, Events: true}}, StartFrom: StartEarliest, Follows: true,
+		}
+	}
+	writer, reader := begin("writer", "in", "out"), begin("reader", "out", "last")
+	reader.Backfills = true
+	writer.Others = []BeginRebuild{reader}
+	image := withRowTopics(t, 1, CreateTopic{Name: "last"}, writer.Put, reader.Put, writer)
+	first, second := image.Derivation("writer").Latest(), image.Derivation("reader").Latest()
+	if !second.AwaitsBackfill() || len(image.Running()) != 3 || image.Derivation("reader").Rebuild.Cause != first.ID {
+		t.Fatalf("the reader's copy is %+v", second)
+	}
+	if applyTo(t, image, DeleteDerivation{Name: "writer"}).Derivation("reader").Rebuild != nil {
+		t.Fatal("the reader waits for a derivation that was deleted")
+	}
+
+	standIn := first.StandInFor("out")
+	image = applyTo(t, image, AdvanceRebuild{ID: first.ID, Phase: RebuildWriting},
+		AdvanceRebuild{ID: first.ID, Phase: RebuildDone, Ends: map[string][]int64{"out": {7}}})
+	stored, _ := image.Encode()
+	image, err := DecodeImage(stored)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if c := image.DerivationByID(second.ID); c.Topic != standIn || c.Backfill.Ends[0] != 7 || image.Topic(standIn) == nil ||
+		!image.Derivation("writer").Superseded {
+		t.Fatalf("the reader's copy is %+v", c)
+	}
+	for _, end := range []Command{AdvanceRebuild{ID: second.ID, Backfilled: true}, CancelRebuild{Name: "reader"}, DeleteDerivation{Name: "reader"}} {
+		if applyTo(t, image, end).Topic(standIn) != nil {
+			t.Errorf("the stand-in remains after %+v", end)
+		}
+	}
+}

@@ -76,7 +76,7 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 	pins = pins || c.KeyField != "" && d.KeyField == ""
 	fed := c.Fed && !d.OnRows() && d.Shuffle == nil && slices.ContainsFunc(d.Stages, Stage.hasState)
 	overtaken := c.Overtaken != "" && d.Shuffle != nil && d.Shuffle.Overtakes
-	if !pins && !fed && !overtaken && !d.ChecksStrays() || d.Version != c.Version || d.Paused || d.Held {
+	if !pins && !fed && !overtaken && !d.ChecksStrays() || d.Version != c.Version || d.Paused || d.Held && !d.Follows {
 		return Result{}, nil
 	}
 	var err error

@@ -276,7 +276,7 @@ func TestRebuildRefusesWhatItCannotDoRight(t *testing.T) {
 
 	other("edits", "shown", "log", "aggregate")
 	f.run(1, "derivation edits would count them a second time", "derive", "rebuild", "shown")
-	f.run(1, "writes events to topic log", "derive", "rebuild", "edits")
+	f.run(1, "would overlap or leave a gap", "derive", "rebuild", "edits", "--stage", `aggregate,config={"size":"1m"}`)
 	f.run(0, "", "derive", "delete", "edits")
 
 	other("second", "log", "shown", "filter")

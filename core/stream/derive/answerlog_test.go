@@ -194,7 +194,7 @@ func testRoutesUnderKills(t *testing.T, b *builtins) {
 func testStateUnderKills(t *testing.T, b *builtins) {
 	const values = 300
 	f := b.newTableFlow(t, 1<<20)
-	f.derive("source", "out", 0, rowAsValue, builtin("unique", `{"by":"value.n","within":"36500d"}`))
+	f.derive("source", "out", 0, rowAsValue, builtinStage("unique", `{"by":"value.n","within":"36500d"}`))
 	f.underKills(func(random *rand.Rand) string { return fmt.Sprintf(`{"n":%d}`, random.IntN(values)) })
 	var want []string
 	for n := range values {
@@ -216,7 +216,7 @@ func testReplacedLookup(t *testing.T, b *builtins) {
 	f.awaitError("full")
 	f.put("1", "b")
 	f.put("2", "a")
-	f.apply(metadata.PutDerivation{Name: "out", Topic: "source", Output: "out", Retire: true, Stages: []metadata.Stage{builtin("filter", `{"keep":"not (value.n > 1)"}`)}})
+	f.apply(metadata.PutDerivation{Name: "out", Topic: "source", Output: "out", Retire: true, Stages: []metadata.Stage{builtinStage("filter", `{"keep":"not (value.n > 1)"}`)}})
 	full.set(func() { full.noRoom = nil })
 	f.source.produce(t, keyed("1", "{}"))
 	f.awaitDone()
@@ -237,7 +237,7 @@ func testLargeRows(t *testing.T, b *builtins) {
 		records, want = append(records, keyed(fmt.Sprint(n), "{}")), append(want, `{"row":"`+row+`"}`)
 	}
 	f.source.produce(t, records...)
-	stage := builtin("lookup", `{"table":"table","into":"row","rows":"text"}`)
+	stage := builtinStage("lookup", `{"table":"table","into":"row","rows":"text"}`)
 	stage.Tables = []string{"table"}
 	f.derive("source", "out", 0, stage)
 	f.awaitDone()

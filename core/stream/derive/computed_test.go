@@ -18,7 +18,7 @@ func TestComputedTimesHoldTheWatermark(t *testing.T) {
 	send(0, "a", 5*minute)
 	send(1, "dropped", 0)
 	f.derive("orders", "timed", off,
-		builtin("filter", `{"keep":"value.shop != 'dropped'"}`), builtin("compute", `{"key":"value.shop","timestamp":"value.at"}`))
+		builtinStage("filter", `{"keep":"value.shop != 'dropped'"}`), builtinStage("compute", `{"key":"value.shop","timestamp":"value.at"}`))
 	f.awaitCaughtUp("timed")
 	f.derive("timed", "totals", off, perMinute)
 	f.await("the window waits for partition 1, or has closed", func() bool {

@@ -9,6 +9,8 @@ type Drain struct {
 	Err     string
 	// Reruns means that rows must still follow a change of a lookup table, and Missed that retention has overtaken the task.
 	Reruns, Missed bool
+	// Stand is the latest one, if a rebuild aligns the step.
+	Stand *Stand
 }
 
 // Drains describes the source partitions of a derivation that this broker leads.
@@ -18,7 +20,7 @@ func (m *Manager) Drains(id uint64) map[int32]Drain {
 		if t.Source.Leads() {
 			drains[t.Number] = Drain{
 				Saved: t.commit.Stored(), Stopped: t.Meta.Held && t.stopped.Load(), Err: t.progress().Err,
-				Reruns: t.reruns.pending(), Missed: t.counts.hasMissed(),
+				Reruns: t.reruns.pending(), Missed: t.counts.hasMissed(), Stand: t.stand.Load(),
 			}
 		}
 	}

@@ -71,7 +71,7 @@ func runFlowTests(t *testing.T, tests map[string]func(*testing.T, *builtins)) {
 	}
 }
 
-func builtin(name, config string) metadata.Stage {
+func builtinStage(name, config string) metadata.Stage {
 	return metadata.Stage{Module: name, Config: json.RawMessage(config)}
 }
 

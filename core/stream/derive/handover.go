@@ -83,9 +83,16 @@ func (c *checkpointer) handOver(ctx context.Context, plan transform.Plan) error 
 	return err
 }
 
-// awaitHandover returns the checkpoint from which a task without one of its own starts. Its Next is -1 if there is none.
-func (c *checkpointer) awaitHandover(ctx context.Context, log Destination) (partition.Position, error) {
+// inherited returns the checkpoint from which a task without one of its own starts: the last one of its backfill or, in a tail,
+// of the head. Its Next is -1 if there is none.
+func (c *checkpointer) inherited(ctx context.Context, log Destination) (partition.Position, error) {
 	none := partition.OffsetPosition(c.Origin, -1)
+	if !c.Meta.IsTail() && c.Meta.Backfill != nil {
+		last, found, err := log.Position(ctx, step.BackfillOrigin(c.Meta.ID, c.Number))
+		if found || err != nil {
+			return last, err
+		}
+	}
 	if !c.Meta.IsTail() || !inheritsState(&c.Partition) {
 		return none, nil
 	}
@@ -106,6 +113,9 @@ func (c *checkpointer) awaitHandover(ctx context.Context, log Destination) (part
 
 func (c *checkpointer) lastOfHead(ctx context.Context, log Destination) (partition.Position, error) {
 	last, found, err := log.Position(ctx, step.Origin(c.Meta.Declared().ID, c.Number))
+	if err == nil && !found {
+		last, found, err = log.Position(ctx, step.BackfillOrigin(c.Meta.Declared().ID, c.Number))
+	}
 	if err == nil && !found {
 		err = fmt.Errorf("take over the state: %w", errStateLost)
 	}

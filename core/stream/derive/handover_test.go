@@ -28,7 +28,7 @@ func newCountingFlow(t *testing.T, b *builtins, config string) (f *flow, await f
 		}
 	}
 	f.restart()
-	put := regroup("orders", "totals", 0, metadata.GroupByKey, builtin("aggregate", config))
+	put := regroup("orders", "totals", 0, metadata.GroupByKey, builtinStage("aggregate", config))
 	put.Grouping.Regroups = false
 	f.apply(put)
 	return f, func(what string, done func() bool) {

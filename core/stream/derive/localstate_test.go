@@ -15,7 +15,7 @@ import (
 func TestStatePageShowsOneCheckpoint(t *testing.T) {
 	const keys, rounds = 3000, 8
 	f := loadBuiltins(t).newFlow(t, map[string]int{"visits": 1, "counts": 1})
-	f.derive("visits", "counts", 0, builtin("aggregate", `{}`))
+	f.derive("visits", "counts", 0, builtinStage("aggregate", `{}`))
 	records := make([]record.Record, keys)
 	for i := range records {
 		records[i] = record.Record{Key: fmt.Append(nil, i), Value: []byte("{}"), Timestamp: epoch}
@@ -49,7 +49,7 @@ func TestStatePageShowsOneCheckpoint(t *testing.T) {
 
 func TestReadStateSaysWhyTheStateIsNotLoaded(t *testing.T) {
 	f := loadBuiltins(t).newFlow(t, map[string]int{"visits": 1, "counts": 1})
-	f.derive("visits", "counts", 0, builtin("aggregate", `{}`))
+	f.derive("visits", "counts", 0, builtinStage("aggregate", `{}`))
 	f.order("visits", 0, "a", 0)
 	f.awaitCaughtUp("counts")
 	id := f.image.Load().Derivation("counts").StateID()

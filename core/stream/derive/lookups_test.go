@@ -1,10 +1,13 @@
 package derive
 
 import (
+	"fmt"
 	"reflect"
 	"testing"
 	"time"
 
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/stream/account"
@@ -33,5 +36,16 @@ func TestLookupsAreStoredWithTheAccount(t *testing.T) {
 	}
 	if got := read.part(&metadata.Derivation{Version: 5}, time.Now()).Account; got.Lookups != nil || got.Records != 3 {
 		t.Errorf("the next version has the account %+v", got)
+	}
+}
+
+func TestWaitingForATableIsNoFailure(t *testing.T) {
+	for state, waits := range map[api.TableState]bool{
+		api.TableLoading: true, api.TableReady: true, api.TableStale: false, api.TableFailed: false, api.TableOverQuota: false,
+	} {
+		cause := errcode.New(errcode.TableUnavailable, "unavailable").With("state", string(state))
+		if err := fmt.Errorf("derive: %w", &pipeline.AbortError{Err: cause}); awaitsTable(err) != waits {
+			t.Errorf("%s: waits is not %v", state, waits)
+		}
 	}
 }

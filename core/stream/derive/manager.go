@@ -99,7 +99,7 @@ func (m *Manager) Reconcile(ctx context.Context, specs []Spec) (complete bool) {
 // runAlike reports whether the tasks of one state of a derivation also serve another.
 func runAlike(a, b *metadata.Derivation) bool {
 	return a.Version == b.Version && a.Paused == b.Paused && a.Held == b.Held && a.Halted == b.Halted && a.Resumed == b.Resumed &&
-		len(a.StandIns) == len(b.StandIns)
+		len(a.StandIns) == len(b.StandIns) && a.Aligns() == b.Aligns() && a.Backfills() == b.Backfills()
 }
 
 // replace puts a new version, or one that is paused or resumed, in the place of old, which is nil if the derivation did
@@ -114,7 +114,10 @@ func (m *Manager) replace(ctx context.Context, old *derivation, spec Spec) *deri
 	}
 	d.ctx, d.cancel = context.WithCancel(ctx)
 	d.tracker = m.graph.NewTracker(spec.Derivation)
-	if old != nil {
+	if old != nil && old.meta.Topic != spec.Topic { // its backfill has ended, and the offsets of that mean nothing here
+		old.stop()
+		old.dropLocals(nil)
+	} else if old != nil {
 		d.partitions, d.sources, d.allHere, d.locals, d.counts = old.partitions, old.sources, old.allHere, old.locals, old.counts
 		old.stop()
 		for _, t := range old.tasks {
@@ -186,6 +189,9 @@ func (m *Manager) newTask(d *derivation, at SourceAt, versions *commit.Versions)
 	o := &m.options
 	p := step.Partition{
 		Meta: d.meta, Number: at.Number, Source: at.Source, Origin: step.Origin(d.meta.ID, at.Number), Pipeline: d.pipeline, Loader: o.Loader,
+	}
+	if p.Backfills() {
+		p.Origin = step.BackfillOrigin(d.meta.ID, at.Number)
 	}
 	if o.Guard != nil {
 		p.Guard = o.Guard(d.meta)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/storage/partition"
 )
 
@@ -14,6 +15,9 @@ func (t *task) chooseBegin(reached int64) {
 	t.begin = min(max(bounds.LogStart, t.start.Offset), bounds.HighWatermark)
 	if t.start.Latest {
 		t.begin = bounds.HighWatermark
+	}
+	if b := t.Meta.Backfill; b != nil && !t.Backfills() && !t.Meta.IsTail() && int(t.Number) < len(b.Ends) {
+		t.begin, t.start = b.Ends[t.Number], metadata.Start{Offset: b.Ends[t.Number]}
 	}
 	t.commit.Advance(min(max(bounds.LogStart, reached), bounds.HighWatermark)) // not begin: a saved position may be far below it
 }

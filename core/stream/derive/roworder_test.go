@@ -16,7 +16,7 @@ import (
 
 func newOrderingFlow(t *testing.T) *flow {
 	f := loadBuiltins(t).newFlow(t, map[string]int{"prices": 2, "latest": 1})
-	put := regroup("prices", "latest", 1, metadata.GroupByKey, builtin("rekey", `{"fields":["sku"]}`))
+	put := regroup("prices", "latest", 1, metadata.GroupByKey, builtinStage("rekey", `{"fields":["sku"]}`))
 	put.Grouping = &metadata.Grouping{Stage: 1, By: metadata.GroupByKey, Orders: true}
 	f.apply(metadata.AlterTopic{Name: "latest", Config: map[string]*string{"cleanup.policy": new("compact")}}, put)
 	return f
@@ -81,7 +81,7 @@ func TestOlderRowDoesNotFollowANewerOne(t *testing.T) {
 
 func TestSplitRecordWithAnOvertakenFirstPartIsStored(t *testing.T) {
 	f := loadBuiltins(t).newFlow(t, map[string]int{"prices": 2, "latest": 1})
-	put := regroup("prices", "latest", 2, metadata.GroupByKey, builtin("split", `{}`), builtin("rekey", `{"fields":["sku"]}`))
+	put := regroup("prices", "latest", 2, metadata.GroupByKey, builtinStage("split", `{}`), builtinStage("rekey", `{"fields":["sku"]}`))
 	put.Grouping = &metadata.Grouping{Stage: 2, By: metadata.GroupByKey, Orders: true}
 	f.apply(metadata.AlterTopic{Name: "latest", Config: map[string]*string{"cleanup.policy": new("compact")}}, put)
 	skus := map[int32]int{}

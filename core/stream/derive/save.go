@@ -118,7 +118,7 @@ func (t *task) moreArrives(ctx context.Context) bool {
 // it saves the state before the next record: a repetition would otherwise close windows at other records.
 func (t *task) advanceToBound(ctx context.Context) error {
 	bound, plan := t.gate.Bound(), t.commit.Plan()
-	if bound == 0 || !plan.Held || plan.Version != t.Meta.Version || !t.state.mayAdvance() {
+	if bound == 0 || !t.Ticks() || !plan.Held || plan.Version != t.Meta.Version || !t.state.mayAdvance() {
 		return nil
 	}
 	if !t.Pipeline.Advance(t.state.table, bound, t.time.Graph().Present()) {

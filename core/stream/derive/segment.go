@@ -55,8 +55,8 @@ type segment struct {
 	discards  map[int]bool // in a head or tail: the indexes in source of the records that count as discarded
 }
 
-// derive transforms and writes one segment of a fetch. It returns the source offset after the segment.
-func (t *task) derive(ctx context.Context, f partition.Fetched) (next int64, err error) {
+// derive transforms and writes one segment of a fetch. It returns the source offset after the segment, which is at most stop.
+func (t *task) derive(ctx context.Context, f partition.Fetched, stop int64) (next int64, err error) {
 	if t.Guard != nil {
 		if err := t.Guard.Check(); err != nil {
 			return 0, err // the appends would be refused
@@ -76,6 +76,7 @@ func (t *task) derive(ctx context.Context, f partition.Fetched) (next int64, err
 	if err != nil {
 		return 0, err
 	}
+	s.End = min(s.End, stop)
 	next, err = s.run(ctx, f)
 	if misplaced, found := errors.AsType[misplacedError](err); found {
 		return s.Begin, t.groups.Propose(ctx, misplaced.NoteStrays)

@@ -93,8 +93,8 @@ func testShuffleUnderKills(t *testing.T, b *builtins, seed uint64) {
 			closed = append(closed, fmt.Sprintf("%s@%d=%d", shop, round*minute, count))
 		}
 		f.alive.Store(1 + random.Int64N(20))
-		filter := builtin("filter", fmt.Sprintf(`{"keep":"value.shop != 's0' and value.shop != 'x%d'"}`, round))
-		f.apply(regroup("orders", "totals", 1, "value.shop", filter, builtin("aggregate", `{"by":"value.shop","size":"1m"}`)))
+		filter := builtinStage("filter", fmt.Sprintf(`{"keep":"value.shop != 's0' and value.shop != 'x%d'"}`, round))
+		f.apply(regroup("orders", "totals", 1, "value.shop", filter, builtinStage("aggregate", `{"by":"value.shop","size":"1m"}`)))
 		f.expectWindows("totals", closed...)
 		f.alive.Store(0)
 	}
@@ -110,7 +110,7 @@ func testShuffleUnderKills(t *testing.T, b *builtins, seed uint64) {
 // testBacklogOfReplacedHead moves a filter from the tail to the head while the shuffle topic has records.
 func testBacklogOfReplacedHead(t *testing.T, b *builtins) {
 	f := b.newFlow(t, map[string]int{"orders": 2, "firsts": 1})
-	unique, filter := builtin("unique", `{"by":"value.shop","within":"1d"}`), builtin("filter", `{"keep":"value.shop != 'secret'"}`)
+	unique, filter := builtinStage("unique", `{"by":"value.shop","within":"1d"}`), builtinStage("filter", `{"keep":"value.shop != 'secret'"}`)
 	f.apply(regroup("orders", "firsts", 0, "", unique, filter))
 	block := func(err error) {
 		f.mu.Lock()
@@ -146,8 +146,8 @@ func testAccountOfSplitRecords(t *testing.T, b *builtins) {
 	halts := make(chan string, 8)
 	f.options.Halt = func(_ context.Context, h metadata.HaltDerivation) error { halts <- h.Reason; return nil }
 	f.restart()
-	split, unique := builtin("split", `{}`), builtin("unique", `{"by":"value.n","within":"1d"}`)
-	early, late := builtin("split", `{"field":"early","on_missing":"keep"}`), builtin("split", `{"field":"late","on_missing":"keep"}`)
+	split, unique := builtinStage("split", `{}`), builtinStage("unique", `{"by":"value.n","within":"1d"}`)
+	early, late := builtinStage("split", `{"field":"early","on_missing":"keep"}`), builtinStage("split", `{"field":"late","on_missing":"keep"}`)
 	for _, value := range []string{
 		`[{"n":1},{"n":1}]`,              // stored
 		`[{"n":1},{"n":2}]`,              // stored
@@ -175,7 +175,7 @@ func testAccountOfSplitRecords(t *testing.T, b *builtins) {
 	f.at("orders", 0).produce(t, record.Record{Timestamp: epoch, Value: []byte(`[{"n":5},{"n":6,"late":0}]`)})
 	f.await("the tail pauses", func() bool { return len(halts) > 0 })
 	f.restart()
-	f.apply(regroup("orders", "firsts", 2, "", split, early, unique, builtin("filter", `{"keep":"value.n != 6"}`)))
+	f.apply(regroup("orders", "firsts", 2, "", split, early, unique, builtinStage("filter", `{"keep":"value.n != 6"}`)))
 	expect(8, 3, 1, 4, 4)
 }
 
@@ -194,7 +194,7 @@ func (f *flow) awaitAccount(name string, tasks int, records int64) (a *api.Accou
 // testPartsInSeveralPartitions ends with a record whose count shows that each partition has passed the split one.
 func testPartsInSeveralPartitions(t *testing.T, b *builtins) {
 	f := b.newFlow(t, map[string]int{"orders": 2, "sums": 1})
-	f.apply(regroup("orders", "sums", 1, "value.shop", builtin("split", `{}`), builtin("aggregate", `{"by":"value.shop","fields":["n"]}`)))
+	f.apply(regroup("orders", "sums", 1, "value.shop", builtinStage("split", `{}`), builtinStage("aggregate", `{"by":"value.shop","fields":["n"]}`)))
 	shops := map[int32]int{}
 	for shop := 0; len(shops) < 2; shop++ {
 		shops[record.PartitionForKey(fmt.Append(nil, shop), 2)] = shop
@@ -227,7 +227,7 @@ func testWindowsAfterShuffle(t *testing.T, b *builtins) {
 		}
 	}
 	f.timeouts["firsts"] = off
-	f.apply(regroup("orders", "firsts", 0, "", builtin("unique", `{"by":"value.shop","within":"1d"}`)))
+	f.apply(regroup("orders", "firsts", 0, "", builtinStage("unique", `{"by":"value.shop","within":"1d"}`)))
 	f.derive("firsts", "totals", off, perMinute)
 	f.awaitCaughtUp("firsts") // the head
 	image := f.image.Load()
@@ -251,7 +251,7 @@ func testLeadingPartitionWaits(t *testing.T, b *builtins) {
 		f.at("orders", 0).produce(t, record.Record{Timestamp: epoch, Value: largeOrder})
 		f.at("orders", 1).produce(t, record.Record{Timestamp: epoch + (n+1)*60_000, Value: largeOrder})
 	}
-	f.apply(regroup("orders", "totals", 0, "value.shop", builtin("aggregate", `{"by":"value.shop","size":"1m"}`)))
+	f.apply(regroup("orders", "totals", 0, "value.shop", builtinStage("aggregate", `{"by":"value.shop","size":"1m"}`)))
 	f.awaitCaughtUp("totals")
 	topic, seen, ahead := f.image.Load().Derivation("totals").Shuffle.Topic(), 0, 0
 	for _, r := range slices.Concat(f.records(topic, 0), f.records(topic, 1)) {
@@ -282,7 +282,7 @@ func (f *flow) expectHeadToWait(config string, records int64) {
 	for range records {
 		f.at("orders", 0).produce(f.t, record.Record{Timestamp: epoch, Value: largeOrder})
 	}
-	f.apply(regroup("orders", "totals", 0, "value.shop", builtin("aggregate", config)))
+	f.apply(regroup("orders", "totals", 0, "value.shop", builtinStage("aggregate", config)))
 	for n := range records { // the other partition's small records give the first one time to run ahead
 		f.order("orders", 1, "a", 0)
 		f.await("the record is forwarded", func() bool { return f.progress("totals")[1].NextOffset > n })
@@ -311,7 +311,7 @@ func testGroupsOfThePlugin(t *testing.T, b *builtins) {
 		f := b.newFlow(t, map[string]int{"in": 1, "out": 1})
 		config, err := json.Marshal(map[string]string{"by": by})
 		f.check(err)
-		f.derive("in", "out", off, builtin("aggregate", string(config)))
+		f.derive("in", "out", off, builtinStage("aggregate", string(config)))
 		selector, err := shuffle.NewSelector(by)
 		f.check(err)
 		for _, value := range values {
@@ -365,7 +365,7 @@ func testRekeyAcrossUpgrade(t *testing.T, b *builtins) {
 	expect("after the upgrade", spread)
 	f.restart()
 	expect("in the same version", spread)
-	f.derive("orders", "shops", off, byShop, builtin("filter", `{"keep":"key == 'a'"}`))
+	f.derive("orders", "shops", off, byShop, builtinStage("filter", `{"keep":"key == 'a'"}`))
 	for _, when := range []string{"in a new version", "after a restart"} {
 		expect(when, map[int]int{int(record.PartitionForKey([]byte("a"), 4)): 4})
 		f.restart()
@@ -388,9 +388,9 @@ func testKeysStayInPlace(t *testing.T, b *builtins) {
 			t.Errorf("%d of the key's %d records are in its partition", got, total)
 		}
 	}
-	f.derive("orders", "firsts", off, builtin("filter", `{"keep":"value.id > 0"}`))
+	f.derive("orders", "firsts", off, builtinStage("filter", `{"keep":"value.id > 0"}`))
 	expect(1)
-	f.apply(regroup("orders", "firsts", 0, "", builtin("unique", `{"by":"value.id","within":"1d"}`)))
+	f.apply(regroup("orders", "firsts", 0, "", builtinStage("unique", `{"by":"value.id","within":"1d"}`)))
 	f.awaitCaughtUp("firsts")
 	expect(2)
 }

@@ -105,11 +105,12 @@ func (c *checkpointer) open(ctx context.Context) (position int64, err error) {
 		err = c.time.Restore(eventTime)
 	}
 	given, from := false, last
-	if err == nil && found {
-		given, err = c.hasHandedOver(ctx, log)
-	} else if err == nil {
+	if err == nil && !found {
 		last.Next = -1
-		from, err = c.awaitHandover(ctx, log)
+		from, err = c.inherited(ctx, log)
+	}
+	if err == nil && from.Next >= 0 {
+		given, err = c.hasHandedOver(ctx, log)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("find the last checkpoint of the state: %w", err)

@@ -48,6 +48,8 @@ type status struct {
 	failed       atomic.Pointer[string]     // why the last attempt failed; nil if it did not
 	failingSince atomic.Int64               // in ms since 1970; 0 on a follower, and once the task saves progress or is idle
 	stopped      atomic.Bool                // the task rests, and no output has a part of the next segment
+	atStop       atomic.Bool                // it waits at stopOffset
+	stand        atomic.Pointer[Stand]      // at the last saved position, if the step aligns
 	begun        chan struct{}              // closed by the task when there is a saved position
 	cancel       context.CancelFunc         // ends the task
 	ended        chan struct{}              // closed when it has ended
@@ -57,8 +59,16 @@ type status struct {
 // process is the loop of a task: read, limit, transform, write, tick, save. It ends with an error or with ctx.
 func (t *task) process(ctx context.Context) error {
 	for ctx.Err() == nil {
-		if t.Meta.Held && !t.commit.Repeating() { // no record of this version may follow the switch of a deployment
+		if t.Meta.Held && !t.Meta.Follows && !t.commit.Repeating() { // no record of this version may follow the switch of a deployment
 			return t.hold(ctx)
+		}
+		stop := t.stopOffset()
+		t.atStop.Store(t.commit.Next() >= stop)
+		if t.atStop.Load() {
+			if err := t.waitAtStop(ctx); err != nil {
+				return err
+			}
+			continue
 		}
 		if t.reruns.needsShuffle() && t.options.NoteStrays != nil {
 			if err := t.groups.Propose(ctx, metadata.NoteStrays{Fed: true}); err != nil {
@@ -66,8 +76,8 @@ func (t *task) process(ctx context.Context) error {
 			}
 			continue
 		}
-		moved, err := t.advance(ctx)
-		if err == nil {
+		moved, err := t.advance(ctx, stop)
+		if err == nil && t.Ticks() {
 			err = cmp.Or(t.time.Tick(ctx), t.reruns.tick(ctx, t.state.table))
 		}
 		if err != nil {
@@ -83,6 +93,9 @@ func (t *task) process(ctx context.Context) error {
 				return err
 			}
 		}
+		if err := t.noteStand(); err != nil {
+			return err
+		}
 		if !moved {
 			t.clearFailure() // the next record, which would clear it, may be far off
 			if err := t.awaitMore(ctx); err != nil {
@@ -94,8 +107,9 @@ func (t *task) process(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// advance reads, limits, transforms and writes the next segment. It returns false if there is none that may be derived now.
-func (t *task) advance(ctx context.Context) (moved bool, err error) {
+// advance reads, limits, transforms and writes the next segment, which ends at stop at the latest. It returns false if there is none
+// that may be derived now.
+func (t *task) advance(ctx context.Context, stop int64) (moved bool, err error) {
 	buf := step.GetBuffer()
 	defer step.PutBuffer(buf)
 	f, again, err := t.read(ctx, buf)
@@ -108,10 +122,10 @@ func (t *task) advance(ctx context.Context) (moved bool, err error) {
 	}
 	begin, started := t.commit.Next(), time.Now()
 	if len(f.Batches) == 0 { // there is nothing more, or it was compacted away
-		t.commit.Advance(f.Next)
+		t.commit.Advance(min(f.Next, stop))
 		return f.Next > begin, nil
 	}
-	next, err := t.derive(ctx, f)
+	next, err := t.derive(ctx, f, stop)
 	if err != nil {
 		return false, err
 	}
@@ -143,7 +157,9 @@ func (t *task) run(ctx context.Context) {
 		}
 		t.failingSince.CompareAndSwap(0, time.Now().UnixMilli())
 		level := slog.LevelWarn
-		if ledElsewhere(err) {
+		if awaitsTable(err) {
+			level = slog.LevelDebug
+		} else if ledElsewhere(err) {
 			level = slog.LevelDebug
 			t.failingSince.Store(0)
 			t.commit.Versions().Forget()
@@ -160,6 +176,12 @@ func (t *task) run(ctx context.Context) {
 // ledElsewhere reports an error that is normal on a follower: the broker that leads a partition derives from it.
 func ledElsewhere(err error) bool {
 	return errcode.Is(err, errcode.NotLeaderOrFollower) || errcode.Is(err, errcode.FencedLeaderEpoch)
+}
+
+// awaitsTable reports whether an attempt has ended only because a lookup table is loading or catching up.
+func awaitsTable(err error) bool {
+	state := errcode.From(err).Fields["state"]
+	return errcode.Is(err, errcode.TableUnavailable) && (state == "loading" || state == "ready")
 }
 
 func (t *task) attempt(ctx context.Context) error {
@@ -191,6 +213,9 @@ func (t *task) rest(ctx context.Context) error {
 	if err := t.input.trim(ctx); err != nil {
 		return err
 	}
+	if err := t.noteStand(); err != nil {
+		return err
+	}
 	t.clearFailure()
 	t.stopped.Store(!t.commit.Repeating() && t.commit.Unverified() == nil)
 	t.resumeWhenCorrected(ctx)
@@ -209,7 +234,7 @@ func (t *task) publish() { t.time.Publish(t.gate.Bound()) }
 // report returns false unless this broker leads the source and the task has resumed. Safe for concurrent use.
 func (t *task) report() (streamtime.Report, bool) {
 	return t.time.Report(func() eventtime.Condition {
-		return eventtime.Condition{Scanning: t.gate.Scanning(), Failing: t.failed.Load() != nil}
+		return eventtime.Condition{Scanning: t.gate.Scanning() && !t.atStop.Load(), Failing: t.failed.Load() != nil}
 	})
 }
 

@@ -13,8 +13,8 @@ import (
 const off = -1
 
 var (
-	byShop    = builtin("rekey", `{"fields":["shop"]}`)
-	perMinute = builtin("aggregate", `{"size":"1m"}`)
+	byShop    = builtinStage("rekey", `{"fields":["shop"]}`)
+	perMinute = builtinStage("aggregate", `{"size":"1m"}`)
 )
 
 func TestStreamTime(t *testing.T) {
@@ -40,8 +40,8 @@ func TestStreamTime(t *testing.T) {
 // the checkpoint it does not read the record again, so the checkpoint must have the record's time.
 func testKillAfterCheckpoint(t *testing.T, b *builtins) {
 	f := b.newFlow(t, map[string]int{"orders": 1, "firsts": 1, "totals": 1})
-	f.derive("orders", "firsts", off, builtin("unique", `{"by":"value.shop","within":"36500d"}`))
-	f.derive("firsts", "totals", off, builtin("aggregate", `{"by":"value.shop","size":"1m"}`))
+	f.derive("orders", "firsts", off, builtinStage("unique", `{"by":"value.shop","within":"36500d"}`))
+	f.derive("firsts", "totals", off, builtinStage("aggregate", `{"by":"value.shop","size":"1m"}`))
 	var closed []string
 	f.order("orders", 0, "s0", 0)
 	for appends := range int64(5) {
@@ -62,7 +62,7 @@ func testKills(t *testing.T, b *builtins, seed uint64) {
 	reached := make([]int64, 2+random.IntN(3))
 	f := b.newFlow(t, map[string]int{"orders": len(reached), "copies": 1 + random.IntN(4), "shops": 1 + random.IntN(4), "totals": 1})
 	creations := []func(){
-		func() { f.derive("orders", "copies", off, builtin("filter", `{"keep":"value.shop != 's0'"}`)) },
+		func() { f.derive("orders", "copies", off, builtinStage("filter", `{"keep":"value.shop != 's0'"}`)) },
 		func() { f.derive("copies", "shops", off, byShop) },
 		func() { f.derive("shops", "totals", off, perMinute) },
 	}
@@ -111,7 +111,7 @@ func testKills(t *testing.T, b *builtins, seed uint64) {
 
 func testQuietTopic(t *testing.T, b *builtins) {
 	f := b.newFlow(t, map[string]int{"orders": 1, "totals": 1})
-	windows := builtin("aggregate", `{"size":"100ms"}`)
+	windows := builtinStage("aggregate", `{"size":"100ms"}`)
 	f.derive("orders", "totals", 1, windows)
 	f.order("orders", 0, "a", 0)
 	f.expectWindows("totals", "@0=1")
@@ -131,7 +131,7 @@ func testQuietTopic(t *testing.T, b *builtins) {
 func testQuietTopicWithoutTimeout(t *testing.T, b *builtins) {
 	f := b.newFlow(t, map[string]int{"orders": 1, "legacy": 1, "off": 1, "on": 1})
 	for name, timeout := range map[string]int64{"legacy": 0, "off": off, "on": 1} {
-		f.derive("orders", name, timeout, builtin("aggregate", `{"size":"100ms"}`))
+		f.derive("orders", name, timeout, builtinStage("aggregate", `{"size":"100ms"}`))
 	}
 	f.order("orders", 0, "a", 0)
 	f.expectWindows("on", "@0=1")
@@ -148,7 +148,7 @@ func testIdleUpstreamPartition(t *testing.T, b *builtins) {
 	f.order("orders", 0, "a", 0)
 	f.order("orders", 0, "a", 60*minute)
 	f.derive("orders", "shops", off, byShop)
-	f.derive("shops", "totals", 50, builtin("aggregate", `{"size":"1m","grace":"30m"}`))
+	f.derive("shops", "totals", 50, builtinStage("aggregate", `{"size":"1m","grace":"30m"}`))
 	f.derive("shops", "held", off, perMinute)
 	f.expectWindows("totals", "a@0=1")
 	f.awaitReason("totals", "the wall clock, because the source is idle")
@@ -168,9 +168,9 @@ func testStalledUpstream(t *testing.T, b *builtins) {
 	f.order("orders", 0, "a", 0)
 	f.order("orders", 0, "a", 10*minute)
 	f.order("orders", 1, "a", 1)
-	f.derive("orders", "copies", off, builtin("filter", `{"keep":"value.shop == 'a'"}`))
+	f.derive("orders", "copies", off, builtinStage("filter", `{"keep":"value.shop == 'a'"}`))
 	f.derive("copies", "shops", off, byShop)
-	f.derive("shops", "totals", 1, builtin("aggregate", `{"size":"1m","grace":"5m"}`))
+	f.derive("shops", "totals", 1, builtinStage("aggregate", `{"size":"1m","grace":"5m"}`))
 	f.at("shops", 0).await(t, 2)
 	f.awaitReason("totals", "derivation copies, partition 1 (failing)")
 	f.pause("copies", true)
@@ -207,8 +207,8 @@ func testFilteredAndRouted(t *testing.T, b *builtins) {
 	f.order("orders", 0, "a", 0)
 	f.order("orders", 0, "a", 5*minute)
 	f.order("orders", 1, "dropped", 1e13)
-	f.derive("orders", "rest", off, builtin("filter", `{"keep":"value.shop != 'dropped'"}`), byShop,
-		builtin("route", `{"routes":[{"when":"value.shop == 'a'","to":"shops"}]}`))
+	f.derive("orders", "rest", off, builtinStage("filter", `{"keep":"value.shop != 'dropped'"}`), byShop,
+		builtinStage("route", `{"routes":[{"when":"value.shop == 'a'","to":"shops"}]}`))
 	f.awaitCaughtUp("rest")
 	f.derive("shops", "totals", off, perMinute)
 	f.awaitReason("totals", "derivation rest, partition 1")
@@ -229,7 +229,7 @@ func testExpiry(t *testing.T, b *builtins) {
 	f.order("orders", 1, "a", 1) // a duplicate, although the other partition is five minutes ahead
 	f.order("orders", 1, "c", 2)
 	f.order("orders", 1, "c", 2*minute) // not one
-	f.derive("shops", "unique", off, builtin("unique", `{"within":"1m"}`))
+	f.derive("shops", "unique", off, builtinStage("unique", `{"within":"1m"}`))
 	f.awaitCaughtUp("shops", "unique")
 	wantValues(t, "unique", f.at("unique", 0).values(t), `{"shop":"a"}`, `{"shop":"b"}`, `{"shop":"b"}`, `{"shop":"c"}`, `{"shop":"c"}`)
 }
@@ -237,7 +237,7 @@ func testExpiry(t *testing.T, b *builtins) {
 // testWindowsOfWindows counts results that lag behind stream time by a grace period, in one derivation and in two.
 func testWindowsOfWindows(t *testing.T, b *builtins) {
 	f := b.newFlow(t, map[string]int{"orders": 1, "shops": 1, "minutes": 1, "one": 1, "two": 1})
-	minutes, pairs := builtin("aggregate", `{"size":"1m","grace":"5m"}`), builtin("aggregate", `{"size":"3m"}`)
+	minutes, pairs := builtinStage("aggregate", `{"size":"1m","grace":"5m"}`), builtinStage("aggregate", `{"size":"3m"}`)
 	const start = (3*minute - epoch%(3*minute)) % (3 * minute)
 	f.derive("orders", "shops", off, byShop)
 	f.derive("shops", "one", off, minutes, pairs)

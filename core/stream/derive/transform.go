@@ -61,7 +61,7 @@ func (s *segment) applyTick(ctx context.Context, x *transform.Transformer, batch
 		s.state.Tick, s.rows.Reruns, err = s.task.reruns.parseTick(batch)
 	}
 	if s.isStateful() && !s.onRows() && !s.isTick() && err == nil {
-		s.state.Tick, err = s.task.time.ParseTick(batch)
+		s.state.Tick, err = s.task.time.ReadTick(batch, s.End)
 	}
 	if !s.isTick() {
 		return min(batch.NextOffset(), s.End), err

@@ -14,8 +14,8 @@ import (
 const noon = (3*minute - epoch%(3*minute)) % (3 * minute)
 
 var (
-	perThreeMinutes = builtin("aggregate", `{"size":"3m"}`)
-	onlyA           = builtin("filter", `{"keep":"key == 'a'"}`)
+	perThreeMinutes = builtinStage("aggregate", `{"size":"3m"}`)
+	onlyA           = builtinStage("filter", `{"keep":"key == 'a'"}`)
 )
 
 func TestWindowAfterWindow(t *testing.T) {
@@ -69,7 +69,7 @@ func afterNoon(key string, start int64, count int) string {
 
 // testFirstWindowKinds closes the second window by a record that gives it no input, and not a millisecond earlier.
 func testFirstWindowKinds(t *testing.T, b *builtins) {
-	first := func(config string) metadata.Stage { return builtin("aggregate", `{"grace":"1m",`+config+`}`) }
+	first := func(config string) metadata.Stage { return builtinStage("aggregate", `{"grace":"1m",`+config+`}`) }
 	for name, c := range map[string]struct {
 		stages  []metadata.Stage
 		results int
@@ -80,10 +80,10 @@ func testFirstWindowKinds(t *testing.T, b *builtins) {
 		"sliding":  {[]metadata.Stage{first(`"sliding":"1m"`), onlyA}, 2},
 		"ranking":  {[]metadata.Stage{first(`"size":"1m","top_groups":1`)}, 2},
 		"split": {[]metadata.Stage{
-			first(`"size":"1m","top_records":1,"rank_by":"timestamp"`), builtin("split", `{"field":"top"}`), builtin("compute", `{"set":{"n":"1"}}`),
+			first(`"size":"1m","top_records":1,"rank_by":"timestamp"`), builtinStage("split", `{"field":"top"}`), builtinStage("compute", `{"set":{"n":"1"}}`),
 		}, 2},
-		"unique and totals": {[]metadata.Stage{first(`"size":"1m"`), builtin("unique", `{"within":"1ms"}`), builtin("aggregate", `{}`)}, 2},
-		"three windows":     {[]metadata.Stage{first(`"size":"1m"`), builtin("aggregate", `{"size":"90s"}`)}, 2},
+		"unique and totals": {[]metadata.Stage{first(`"size":"1m"`), builtinStage("unique", `{"within":"1ms"}`), builtinStage("aggregate", `{}`)}, 2},
+		"three windows":     {[]metadata.Stage{first(`"size":"1m"`), builtinStage("aggregate", `{"size":"90s"}`)}, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := b.newFlow(t, map[string]int{"orders": 1, "totals": 1})
@@ -100,7 +100,7 @@ func testFirstWindowKinds(t *testing.T, b *builtins) {
 func testSecondWindowOnWatermark(t *testing.T, b *builtins) {
 	f := b.newFlow(t, map[string]int{"orders": 1, "shops": 1, "totals": 1})
 	f.derive("orders", "shops", off, byShop)
-	f.deriveWindows("shops", "totals", builtin("aggregate", `{"size":"1m","grace":"5m"}`), perThreeMinutes)
+	f.deriveWindows("shops", "totals", builtinStage("aggregate", `{"size":"1m","grace":"5m"}`), perThreeMinutes)
 	f.sell(sale("a", 0), sale("b", 7*minute))
 	f.await("the first window has closed", func() bool { return f.progress("totals")[0].StreamTime >= epoch+noon+minute-1 })
 	f.sell(sale("b", 8*minute))
@@ -109,7 +109,7 @@ func testSecondWindowOnWatermark(t *testing.T, b *builtins) {
 
 func testSecondWindowDownstream(t *testing.T, b *builtins) {
 	f := b.newFlow(t, map[string]int{"orders": 1, "minutes": 1, "totals": 1})
-	f.deriveWindows("orders", "minutes", builtin("aggregate", `{"size":"1m","grace":"1m"}`))
+	f.deriveWindows("orders", "minutes", builtinStage("aggregate", `{"size":"1m","grace":"1m"}`))
 	f.deriveWindows("minutes", "totals", perThreeMinutes)
 	f.sell(sale("a", 0), sale("b", 4*minute-1))
 	f.awaitCaughtUp("minutes")
@@ -166,7 +166,7 @@ func testSecondWindowAfterLoweredGrace(t *testing.T, b *builtins) {
 }
 
 func minutesWithGrace(grace string) metadata.Stage {
-	return builtin("aggregate", `{"size":"1m","grace":"`+grace+`"}`)
+	return builtinStage("aggregate", `{"size":"1m","grace":"`+grace+`"}`)
 }
 
 // testSecondWindowAfterChangedGrace has timers of two grace periods, so the result of b precedes the older one of a.
@@ -229,7 +229,7 @@ func testSecondWindowOfReleasedState(t *testing.T, b *builtins) {
 func testSecondWindowThroughKills(t *testing.T, b *builtins, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 2))
 	f := b.newFlow(t, map[string]int{"orders": 1, "shops": 1, "minutes": 1, "direct": 1, "held": 1, "chained": 1})
-	minutes := builtin("aggregate", `{"size":"1m","grace":"2m"}`)
+	minutes := builtinStage("aggregate", `{"size":"1m","grace":"2m"}`)
 	f.derive("orders", "shops", off, byShop)
 	f.deriveWindows("orders", "direct", minutes, onlyA, perThreeMinutes)
 	f.deriveWindows("shops", "held", minutes, onlyA, perThreeMinutes)

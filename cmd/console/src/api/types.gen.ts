@@ -821,6 +821,8 @@ export interface DeploymentSwitch {
   allow_mixed?: string[];
   /** Also rebuild a derivation whose source no longer has all records that its results stem from. */
   allow_data_loss?: boolean;
+  /** Rebuild each derivation whose stages change, instead of applying them only to later records. */
+  rebuild?: boolean;
   /** How long a step may make no progress before the switch is refused. Default: 20000. */
   drain_timeout_ms?: Int;
   /** How long producers may wait for steps and transactions in one attempt. Default: 4000. */
@@ -2037,6 +2039,8 @@ export interface Rebuild {
   lag: Int;
   /** The old version rests in every phase, because a deployment has changed the steps around it. */
   frozen?: boolean;
+  /** The id of the rebuild, upstream or downstream, that has started this one. */
+  cause?: Int;
   /** The new version has paused itself. A resume, a skip or other stages continue the rebuild. */
   paused?: boolean;
   /** The record at which it has paused, if that can be skipped. */
@@ -2049,11 +2053,13 @@ export interface Rebuild {
 export interface RebuildSpec {
   /** As in DerivationSpec. If absent, a derivation keeps the reading that it has chosen, or else gets the default. */
   reads?: "rows" | "events";
+  /** Of the new version. If absent, the derivation keeps its stages. */
+  stages?: Stage[];
   /** Also rebuild if a source no longer has all records that the results stem from. */
   allow_data_loss?: boolean;
   /** Also rebuild if a stateful derivation on events would count the changed rows a second time. */
   allow_duplicates?: boolean;
-  /** Also rebuild from records that were stored before a deployment moved a mask upstream, or into a topic with other writers. The rows that only the old version has written then stay in that topic. */
+  /** Also rebuild from records that were stored before a deployment moved a mask upstream, or into a topic with other writers. The rows that only the old version has written then stay in that topic. No further derivation is rebuilt for its events. */
   allow_mixed?: boolean;
 }
 

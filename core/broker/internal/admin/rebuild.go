@@ -13,6 +13,7 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/metadata/flow"
 	"github.com/wasmill/wasmill/core/stream/builtin"
+	"github.com/wasmill/wasmill/core/stream/derive"
 	"github.com/wasmill/wasmill/core/stream/flows"
 )
 
@@ -24,7 +25,9 @@ type RebuildRequest struct {
 	Name     string
 	Spec     api.DerivationSpec // its StartFrom may be empty
 	Expected *uint64
-	Allow    api.RebuildSpec // without Reads
+	Allow    api.RebuildSpec // without Reads and Stages
+	// Permits authorizes the rebuild of a further derivation. If it is nil, all are permitted.
+	Permits func(name string) bool
 }
 
 // Definition returns the latest definition of a derivation. Unless that reads rows, its built-in plugins lose their versions,
@@ -45,7 +48,7 @@ func (svc *Derivations) Definition(ctx context.Context, name string) (spec api.D
 			shown.Stages[i].Version = 0
 		}
 	}
-	return api.DerivationSpec{Topic: d.Topic, Inputs: shown.Inputs, Output: d.Output, Stages: shown.Stages}, nil
+	return api.DerivationSpec{Topic: image.Derivation(name).Topic, Inputs: shown.Inputs, Output: d.Output, Stages: shown.Stages}, nil
 }
 
 // Rebuild starts a rebuild, or joins one that has the same definition. It returns the id of the copy.
@@ -60,7 +63,7 @@ func (svc *Derivations) Rebuild(ctx context.Context, r RebuildRequest) (id uint6
 		return 0, err
 	}
 	if begun.Changed {
-		if err := svc.CheckRebuild(ctx, next.Rebuilt(r.Name), r.Name, r.Allow); err != nil {
+		if command, err = svc.CompleteRebuild(ctx, next.Rebuilt(r.Name), command, r); err != nil {
 			return 0, err
 		}
 	}
@@ -111,7 +114,7 @@ func (svc *Derivations) CancelRebuild(ctx context.Context, name string) error {
 	return err
 }
 
-// RebuildCommand returns the command that starts a rebuild in an image. CheckRebuild must follow.
+// RebuildCommand returns the command that starts a rebuild in an image. CompleteRebuild must follow.
 func (svc *Derivations) RebuildCommand(ctx context.Context, image *metadata.Image, r RebuildRequest) (c metadata.BeginRebuild, _ error) {
 	if !svc.Meta.Image().Upgraded() {
 		return c, errcode.New(errcode.UnsupportedVersion, "a rebuild needs format version %d; finish the upgrade first", metadata.KnownVersion)
@@ -140,35 +143,39 @@ func (svc *Derivations) RebuildCommand(ctx context.Context, image *metadata.Imag
 	if err != nil {
 		return c, err
 	}
-	c.StandIns, err = svc.standIns(ctx, next.Rebuilt(r.Name), r.Name)
+	rebuilt := next.Rebuilt(r.Name)
+	c.StandIns = standIns(rebuilt, r.Name)
+	c.Follows, err = svc.follows(ctx, rebuilt, old)
 	return c, err
 }
 
-// standIns lists the topics that a derivation is known to write to. It refuses results that are events.
-func (svc *Derivations) standIns(ctx context.Context, rebuilt *metadata.Image, name string) (all []metadata.StandIn, _ error) {
+// follows decides metadata.Derivation.Follows for the new version, which is in rebuilt. It refuses events that it cannot continue.
+func (svc *Derivations) follows(ctx context.Context, rebuilt *metadata.Image, old *metadata.Derivation) (bool, error) {
+	was, err := derive.TimersOf(ctx, svc.Transforms.Loader, rebuilt, old)
+	if err != nil {
+		return false, err
+	}
+	now, err := derive.TimersOf(ctx, svc.Transforms.Loader, rebuilt, rebuilt.Derivation(old.Name))
+	if err != nil {
+		return false, err
+	}
+	all := standIns(rebuilt, old.Name)
+	events := slices.IndexFunc(all, func(s metadata.StandIn) bool { return s.Events })
+	if events >= 0 && !now.Match(was) {
+		return false, errcode.New(errcode.InvalidRequest, "derivation %s cannot be rebuilt, because the new stages have other windows, "+
+			"intervals or timestamps, so the events in topic %s would overlap or leave a gap; create a derivation with a new output topic",
+			old.Name, all[events].Topic)
+	}
+	return events >= 0 || now.Wait() && now.Match(was), nil
+}
+
+// standIns lists the topics that a derivation is known to write to.
+func standIns(rebuilt *metadata.Image, name string) (all []metadata.StandIn) {
 	d := rebuilt.Derivation(name)
-	refuse := func(problem string) error {
-		return errcode.New(errcode.InvalidRequest, "derivation %s cannot be rebuilt, because %s, and a rebuild can only replace rows; "+
-			"replay it, or create a derivation with a new output topic", name, problem)
-	}
-	for _, s := range d.Stages {
-		traits, err := svc.Transforms.Loader.Describe(ctx, rebuilt, s)
-		if err != nil {
-			return nil, err
-		}
-		if traits.Waits() && !d.OnRows() {
-			return nil, refuse("the results of its stage " + s.Module + " are events")
-		}
-	}
 	for _, e := range flows.Of(rebuilt).From(flow.Derivation.Named(name)) {
-		switch {
-		case e.Possible:
-		case e.Kind == flow.DeadLetter:
-			all = append(all, metadata.StandIn{Topic: e.To.Name, Letters: true})
-		case d.OnRows() || rebuilt.Topic(e.To.Name).Compacted():
-			all = append(all, metadata.StandIn{Topic: e.To.Name})
-		default:
-			return nil, refuse("it writes events to topic " + e.To.Name + ", which is not compacted")
+		if letters := e.Kind == flow.DeadLetter; !e.Possible {
+			events := !letters && !d.OnRows() && !rebuilt.Topic(e.To.Name).Compacted()
+			all = append(all, metadata.StandIn{Topic: e.To.Name, Letters: letters, Events: events})
 		}
 	}
 	for _, s := range d.Skips {
@@ -176,40 +183,30 @@ func (svc *Derivations) standIns(ctx context.Context, rebuilt *metadata.Image, n
 			all = append(all, metadata.StandIn{Topic: s.DeadLetterTopic, Letters: true})
 		}
 	}
-	return all, nil
+	return all
 }
 
-// CheckRebuild refuses a rebuild that would lose, double or expose results. In rebuilt, it has finished.
-func (svc *Derivations) CheckRebuild(ctx context.Context, rebuilt *metadata.Image, name string, allow api.RebuildSpec) error {
-	d, old, node := rebuilt.Derivation(name), svc.Meta.Image().Derivation(name), flow.Derivation.Named(name)
-	if d == nil || old == nil {
-		return nil // the switch deletes it, or the proposal reports it
-	}
-	graph, from := flows.Of(rebuilt), d.StartFrom
+// checkRebuild refuses a rebuild that would lose or expose results. In rebuilt, it has finished. reads says whether anything needs
+// the old records of its source.
+func (svc *Derivations) checkRebuild(ctx context.Context, rebuilt *metadata.Image, name string, reads bool, allow api.RebuildSpec) error {
+	d, old := rebuilt.Derivation(name), svc.Meta.Image().Derivation(name)
+	from := d.StartFrom
 	if from == metadata.StartLatest {
 		from = metadata.StartEarliest
 	}
-	if graph.Path(func(e flow.Edge) bool { return !e.Possible }, node, node) != nil {
-		return errcode.New(errcode.InvalidRequest, "derivation %s cannot be rebuilt, because it reads its own results; replay it instead", name)
-	}
-	if !allow.AllowDataLoss && !svc.isCleared(ctx, old) {
+	if reads && !allow.AllowDataLoss && !svc.isCleared(ctx, old) {
 		if err := svc.checkSources(ctx, rebuilt, d, from); err != nil {
-			return err
-		}
-	}
-	if !allow.AllowDuplicates {
-		if err := svc.checkCounters(ctx, rebuilt, node); err != nil {
 			return err
 		}
 	}
 	if allow.AllowMixed {
 		return nil
 	}
-	for _, e := range graph.From(node) {
-		if !e.Possible && e.Kind != flow.DeadLetter && flows.HasOtherWriter(rebuilt, e.To.Name, name) {
+	for _, s := range standIns(rebuilt, name) {
+		if s.HasRows() && flows.HasOtherWriter(rebuilt, s.Topic, name) {
 			return errcode.New(errcode.InvalidRequest, "derivation %s cannot be rebuilt, because topic %s has another writer, so it is "+
 				"unknown which rows to remove; give each writer its own topic, or keep the old rows with allow_mixed (--allow-mixed)",
-				name, e.To.Name)
+				name, s.Topic)
 		}
 	}
 	return svc.CheckStart(ctx, rebuilt, name, from)
@@ -230,22 +227,6 @@ func (svc *Derivations) checkSources(ctx context.Context, rebuilt *metadata.Imag
 		"records with allow_mixed (--allow-mixed)", d.Name, gap)
 }
 
-// checkCounters refuses a rebuild whose changed rows a stateful derivation would take for further events.
-func (svc *Derivations) checkCounters(ctx context.Context, rebuilt *metadata.Image, from flow.Node) error {
-	doubled, err := flows.Doubled(ctx, svc.Transforms.Loader, rebuilt, flows.Of(rebuilt), from)
-	for _, n := range doubled {
-		live := svc.Meta.Image().Derivation(n.Name)
-		if n.Kind != flow.Derivation || live == nil || rebuilt.Derivation(n.Name).Latest().OnRows() || svc.isCleared(ctx, live) {
-			continue
-		}
-		return errcode.New(errcode.InvalidRequest, "the rebuild of %s would write changed rows, and %s would count them a second time, "+
-			"because it reads events; first rebuild %[2]s so that it reads rows, or accept the duplicates with allow_duplicates "+
-			"(--allow-duplicates) in a rebuild, or with allow_mixed (--allow-mixed) in a change of stages", from, n).
-			With("used_by", []string{n.String()})
-	}
-	return err
-}
-
 // describeRebuild returns nil for a derivation without a rebuild.
 func (svc *Derivations) describeRebuild(ctx context.Context, r *metadata.Rebuild) *api.Rebuild {
 	if r == nil {
@@ -253,7 +234,7 @@ func (svc *Derivations) describeRebuild(ctx context.Context, r *metadata.Rebuild
 	}
 	copied := svc.describeDerivation(ctx, r.Copy)
 	info := &api.Rebuild{
-		ID: copied.ID, Version: copied.Version, Phase: string(r.Phase), StartedAt: r.StartedAt, Frozen: r.Frozen,
+		ID: copied.ID, Version: copied.Version, Phase: string(r.Phase), StartedAt: r.StartedAt, Frozen: r.Frozen, Cause: r.Cause,
 		Paused: copied.Paused, PausedRecord: copied.PausedRecord, Error: cmp.Or(copied.PauseReason, r.Problem),
 	}
 	for _, p := range slices.Backward(copied.Progress) {

@@ -88,6 +88,7 @@ func (s *Service) ask(ctx context.Context, queries []query) []report {
 				if known, ok := all[i].Partitions[number]; ok { // one of the two is a deposed leader
 					p.Saved, p.Stopped, p.Err = max(p.Saved, known.Saved), p.Stopped && known.Stopped, cmp.Or(p.Err, known.Err)
 					p.Reruns, p.Missed = p.Reruns || known.Reruns, p.Missed || known.Missed
+					p.Stand = nil
 				}
 				all[i].Partitions[number] = p
 			}

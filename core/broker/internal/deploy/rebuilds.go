@@ -2,10 +2,10 @@ package deploy
 
 import (
 	"context"
-	"iter"
 	"slices"
 	"time"
 
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/metadata/flow"
 )
@@ -13,24 +13,38 @@ import (
 // A switch only starts a rebuild. It is compared with the flow in which that rebuild has finished, and the rebuilt derivation
 // counts as a step that starts in the past.
 
-// preview applies a command, and finishes the rebuild that it starts.
+// preview applies a command, and finishes the rebuild that it starts. It omits the further rebuilds, which change no stages.
 func preview(image *metadata.Image, c metadata.Command) (*metadata.Image, metadata.Result, error) {
+	begin, rebuilds := c.(metadata.BeginRebuild)
+	if rebuilds {
+		begin.Others, begin.Backfills = nil, false
+		c = begin
+	}
 	image, result, err := metadata.Apply(image, metadata.Entry{At: time.Now(), Command: c})
-	if begin, rebuilds := c.(metadata.BeginRebuild); rebuilds && result.Changed {
+	if rebuilds && result.Changed {
 		image = image.Rebuilt(begin.Put.Name)
 	}
 	return image, result, err
 }
 
-// Rebuilds yields the changes that start a rebuild, with the names of their derivations.
-func (d *Draft) Rebuilds() iter.Seq2[int, string] {
-	return func(yield func(int, string) bool) {
-		for _, e := range d.entries {
-			if c, rebuilds := e.command.(metadata.BeginRebuild); rebuilds && e.result.Changed && !yield(e.change, c.Put.Name) {
-				return
+// CompleteRebuilds replaces each command that starts a rebuild.
+func (d *Draft) CompleteRebuilds(complete func(metadata.BeginRebuild) (metadata.BeginRebuild, error)) (err error) {
+	for i, e := range d.entries {
+		if c, rebuilds := e.command.(metadata.BeginRebuild); rebuilds && e.result.Changed {
+			if d.entries[i].command, err = complete(c); err != nil {
+				return errcode.From(err).With("change", e.change)
 			}
 		}
 	}
+	return nil
+}
+
+// recomputes reports whether the state of an unchanged derivation is replaced, because the rebuild of another one includes it.
+func (d *Draft) recomputes(derivation flow.Node) bool {
+	return slices.ContainsFunc(d.entries, func(e entry) bool {
+		c, _ := e.command.(metadata.BeginRebuild)
+		return slices.ContainsFunc(c.Others, func(other metadata.BeginRebuild) bool { return other.Put.Name == derivation.Name })
+	})
 }
 
 // replacesRowsOf reports whether a reader uses no old record of the writer: it publishes only after the writer's rebuild, and
@@ -67,8 +81,14 @@ func (w *switchover) freezeRebuilds(set *changeset) {
 }
 
 // checkRebuilds refuses a switch that must drain or hold a derivation with an earlier rebuild, which writes results of old
-// records at any time.
+// records at any time. It also refuses to freeze an old version that may have to finish its events.
 func (w *switchover) checkRebuilds(ctx context.Context) error {
+	for _, e := range w.Draft.entries {
+		if c, rebuilds := e.command.(metadata.BeginRebuild); rebuilds && c.Frozen && c.Follows {
+			return w.blocked(ctx, flow.Derivation.Named(c.Put.Name), "writes events, so it must keep running during its rebuild, and a "+
+				"step upstream or downstream changes too: change them one at a time", "")
+		}
+	}
 	for _, r := range w.set.schedule() {
 		for _, n := range slices.Concat(r.drain, r.hold) {
 			d := w.set.after.Derivation(n.Name)

@@ -139,7 +139,7 @@ func (w *switchover) compare(ctx context.Context) (*changeset, error) {
 	}
 	set := compare(w.versionOf(ctx, before), w.versionOf(ctx, after))
 	for i, k := range set.kept {
-		set.kept[i].allowed = w.allowed(k.derivation) || w.allowed(k.cause)
+		set.kept[i].allowed = w.allowed(k.derivation) || w.allowed(k.cause) || w.Draft.recomputes(k.derivation)
 	}
 	if w.restartRenamed(set.kept) {
 		return w.compare(ctx)

@@ -212,10 +212,10 @@ func (w *switchover) checkKeptStates(ctx context.Context) error {
 				"and its state cannot be read: retry, or %s", cause, reset), errcode.From(err).Detail)
 		case k.waits && usage.Timers:
 			return w.blocked(ctx, k.derivation, fmt.Sprintf("has records that wait in a join or window, and a stage on their way "+
-				"changes in %s: stop the producers and let the windows close, or %s", cause, reset), "")
+				"changes in %s: rebuild it with the new stages, or stop the producers and let the windows close, or %s", cause, reset), "")
 		case !k.waits && usage.Values:
 			return w.blocked(ctx, k.derivation, fmt.Sprintf("has running totals, and their stage or a mask changes in %s: %s, "+
-				"and replay the derivation to compute them again", cause, reset), "")
+				"and replay the derivation to compute them again, or rebuild it with the new stages", cause, reset), "")
 		}
 	}
 	return nil

@@ -5,6 +5,10 @@
 //  3. The outputs get the difference between their rows and those of the stand-ins.
 //  4. One metadata command makes the copy the derivation, which continues at its saved positions.
 //
+// Events cannot be replaced, so an output of events gets nothing of the copy, and continues where the old version has stopped. The
+// copy then follows the old version instead of passing it, and in step 2 both stop at the same offsets and stream time.
+// The rebuilds of the output's readers then begin with the events of its stand-in; see metadata.Backfill.
+//
 // The leader of the metadata does this. The phase is in the metadata, and the difference follows from the topics alone, so any
 // broker can continue after a crash.
 package rebuild

@@ -40,6 +40,8 @@ type run struct {
 	name    string
 	id      uint64 // of the copy
 	attempt uint64
+	// eventEnds is metadata.AdvanceRebuild.Ends. publish sets it.
+	eventEnds map[string][]int64
 }
 
 // retry makes attempts until the rebuild or ctx ends.
@@ -90,14 +92,18 @@ func (r *run) try(ctx context.Context) error {
 	if _, err := r.Meta.Propose(ctx, metadata.AdvanceRebuild{ID: r.id, Attempt: r.attempt, Claims: true}); err != nil {
 		return err
 	}
+	stop, drain := r.overtake, r.drain
+	if d.Rebuild.Copy.Follows {
+		stop, drain = r.stop, r.align
+	}
 	for _, p := range []struct {
 		work func(context.Context) error
 		next metadata.RebuildPhase
 	}{
 		{r.awaitUpstream, metadata.RebuildBuilding},
 		{r.catchUp, metadata.RebuildStopping},
-		{r.overtake, metadata.RebuildDraining},
-		{r.drain, metadata.RebuildComparing},
+		{stop, metadata.RebuildDraining},
+		{drain, metadata.RebuildComparing},
 		{r.publish, metadata.RebuildDone},
 	} {
 		b, err := r.current()
@@ -118,7 +124,7 @@ func (r *run) try(ctx context.Context) error {
 }
 
 func (r *run) advance(ctx context.Context, to metadata.RebuildPhase) error {
-	_, err := r.Meta.Propose(ctx, metadata.AdvanceRebuild{ID: r.id, Attempt: r.attempt, Phase: to})
+	_, err := r.Meta.Propose(ctx, metadata.AdvanceRebuild{ID: r.id, Attempt: r.attempt, Phase: to, Ends: r.eventEnds})
 	if err == nil {
 		r.Logger.Info("rebuild advanced", "derivation", r.name, "id", r.id, "phase", to)
 	}
@@ -141,7 +147,7 @@ func (r *run) await(ctx context.Context, holds func(*metadata.Rebuild) bool) err
 // awaitUpstream waits until no derivation is being rebuilt whose results reach this one, which would otherwise publish results
 // of the old rows first.
 func (r *run) awaitUpstream(ctx context.Context) error {
-	return r.await(ctx, func(*metadata.Rebuild) bool {
+	return r.await(ctx, func(b *metadata.Rebuild) bool {
 		image, own := r.Meta.Image(), flow.Derivation.Named(r.name)
 		certain := func(e flow.Edge) bool { return !e.Possible }
 		for _, d := range image.Derivations() {
@@ -153,12 +159,15 @@ func (r *run) awaitUpstream(ctx context.Context) error {
 				return false
 			}
 		}
-		return true
+		return !b.Copy.AwaitsBackfill()
 	})
 }
 
 // catchUp waits until the copy is close to the end of its sources, or gets no closer.
 func (r *run) catchUp(ctx context.Context) error {
+	if err := r.backfill(ctx); err != nil {
+		return err
+	}
 	for last := time.Duration(math.MaxInt64); ; {
 		began := time.Now()
 		if err := r.reachRows(ctx, patienceForReruns); err != nil {
@@ -220,7 +229,7 @@ type selection func(*metadata.Derivation) []*metadata.Derivation
 func heads(d *metadata.Derivation) []*metadata.Derivation { return d.Heads() }
 func tails(d *metadata.Derivation) []*metadata.Derivation { return d.Steps()[len(d.Heads()):] }
 
-// reachEnds waits until steps have saved positions after the records that their sources have now.
+// reachEnds waits until steps have saved positions after the records that they may read now.
 func (r *run) reachEnds(ctx context.Context, steps selection) error {
 	return r.eachStep(steps, func(step *metadata.Derivation, source *metadata.Topic) error { return r.reachEnd(ctx, step, source) })
 }
@@ -229,6 +238,12 @@ func (r *run) reachEnd(ctx context.Context, step *metadata.Derivation, source *m
 	ends, err := r.ends(ctx, source, false)
 	if err != nil {
 		return err
+	}
+	if old := r.Meta.Image().Derivation(r.name); step.Follows && !step.IsTail() && !step.Backfills() && old != nil {
+		tasks := r.Drains(ctx, old.Heads()[slices.Index(old.Sources(), step.Topic)].ID)
+		for number := range ends {
+			ends[number] = min(ends[number], tasks[int32(number)].Saved)
+		}
 	}
 	return r.awaitTasks(ctx, step, source, func(number int32, task derive.Drain) bool { return task.Saved >= ends[number] })
 }
@@ -268,7 +283,7 @@ func (r *run) awaitTasks(ctx context.Context, step *metadata.Derivation, source 
 		tasks, all := r.Drains(ctx, step.ID), true
 		for number := range source.Partitions {
 			task, led := tasks[number]
-			missed, all = missed || task.Missed && !b.Lossy, led && done(number, task) && all
+			missed, all = missed || task.Missed && step.IsCopy() && !b.Lossy, led && done(number, task) && all
 		}
 		return all || missed
 	})
@@ -319,10 +334,13 @@ func (r *run) check() error {
 		return refusal{errors.New("its source has got more partitions; start the rebuild again")}
 	}
 	for _, s := range b.Copy.StandIns {
-		if t := image.Topic(s.Name); t != nil && !s.Letters && grown(s.Topic, t.Partitions) {
+		if !s.HasRows() && len(image.BackfillReaders(s.Topic)) == 0 {
+			continue
+		}
+		if t := image.Topic(s.Name); t != nil && grown(s.Topic, t.Partitions) {
 			return refusal{fmt.Errorf("topic %s has got more partitions; start the rebuild again", s.Topic)}
 		}
-		if !s.Letters && !b.Mixed && flows.HasOtherWriter(image, s.Topic, r.name) {
+		if !b.Mixed && flows.HasOtherWriter(image, s.Topic, r.name) {
 			return refusal{fmt.Errorf("topic %s has got another writer; remove it, or start the rebuild again with allow_mixed", s.Topic)}
 		}
 	}
@@ -331,15 +349,22 @@ func (r *run) check() error {
 
 // publish gives the outputs the rows of the stand-ins.
 func (r *run) publish(ctx context.Context) error {
-	if err := r.awaitStopped(ctx, tails); err != nil {
-		return err
-	}
 	b, err := r.current()
+	if err == nil && !b.Copy.Follows {
+		err = r.awaitStopped(ctx, tails)
+	}
 	if err != nil {
 		return err
 	}
 	var differences []*difference
+	r.eventEnds = map[string][]int64{}
 	for _, s := range b.Copy.StandIns {
+		if s.Events {
+			if err := r.endEvents(ctx, b, s); err != nil {
+				return err
+			}
+			continue
+		}
 		d, err := r.newDifference(b, s)
 		if err != nil {
 			return err

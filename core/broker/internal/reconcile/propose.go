@@ -146,7 +146,11 @@ func (p *Proposer) room(c metadata.Command) error {
 		}
 	case metadata.BeginRebuild:
 		image := p.Meta.Image()
-		for _, s := range c.StandIns {
+		all := c.StandIns
+		for _, other := range c.Others {
+			all = slices.Concat(all, other.StandIns)
+		}
+		for _, s := range all {
 			if t := image.Topic(s.Topic); t != nil {
 				added += int64(t.Partitions) / int64(max(len(image.Brokers())/int(t.Replication), 1))
 			}

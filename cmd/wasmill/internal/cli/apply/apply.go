@@ -32,6 +32,7 @@ type applyFlags struct {
 	inputFlags
 	prune                                       pruneFlags
 	allowDataLoss, dryRun, noTrial, printSchema bool
+	rebuild                                     bool
 	allowMixed                                  []string
 	drainTimeout, holdTimeout                   time.Duration
 }
@@ -74,6 +75,7 @@ needs a confirmation on the terminal, or --allow-data-loss.`,
 	fl.DurationVar(&f.drainTimeout, "drain-timeout", 20*time.Second, "how long a step that must catch up may make no progress")
 	fl.DurationVar(&f.holdTimeout, "hold-timeout", 4*time.Second, "how long producers may wait in one attempt to switch")
 	fl.BoolVar(&f.allowDataLoss, "allow-data-loss", false, "do not ask before changes that destroy records, positions or state")
+	fl.BoolVar(&f.rebuild, "rebuild", false, "also rebuild the derivations on events whose stages change")
 	fl.BoolVar(&f.dryRun, "dry-run", false, "validate and show the changes, but do not make them")
 	fl.BoolVar(&f.noTrial, "no-trial", false, "skip the validation and the tests on a temporary broker")
 	fl.BoolVar(&f.printSchema, "print-schema", false, "print the JSON Schema of manifests")
@@ -163,7 +165,7 @@ func (a commands) apply(ctx context.Context, f *applyFlags, in *input, e *plan.E
 		}
 	}
 	e.Options = api.DeploymentSwitch{
-		AllowMixed: f.allowMixed, AllowDataLoss: f.allowDataLoss,
+		AllowMixed: f.allowMixed, AllowDataLoss: f.allowDataLoss, Rebuild: f.rebuild,
 		DrainTimeoutMS: f.drainTimeout.Milliseconds(), HoldTimeoutMS: f.holdTimeout.Milliseconds(),
 	}
 	return a.execute(ctx, e)

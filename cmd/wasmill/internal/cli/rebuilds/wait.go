@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,12 +37,41 @@ func Finish(ctx context.Context, c *client.Client, w io.Writer, d *client.Deriva
 	if d.Rebuild == nil {
 		return d, nil
 	}
-	err := Await(ctx, c, w, []Started{{d.Name, d.Rebuild.ID}}, func(_ int, rebuilt *client.Derivation) { d = rebuilt })
+	return FinishStarted(ctx, c, w, d)
+}
+
+// FinishStarted is Finish after the start of a rebuild. If that has ended already, those that it has started may not have.
+func FinishStarted(ctx context.Context, c *client.Client, w io.Writer, d *client.Derivation) (*client.Derivation, error) {
+	started := Started{d.Name, d.ID}
+	if d.Rebuild != nil {
+		started.ID = d.Rebuild.ID
+	}
+	err := Await(ctx, c, w, []Started{started}, func(_ int, rebuilt *client.Derivation) { d = rebuilt })
 	return d, err
 }
 
-// Await calls done with the index of each rebuild that finishes. It fails as soon as one pauses itself or is canceled.
-func Await(ctx context.Context, c *client.Client, w io.Writer, all []Started, done func(int, *client.Derivation)) error {
+// withCaused appends the rebuilds that some others have started.
+func withCaused(ctx context.Context, c *client.Client, causes []Started) (all []Started, _ error) {
+	if len(causes) == 0 {
+		return nil, nil
+	}
+	derivations, err := c.Derivations(ctx)
+	all = slices.Clone(causes)
+	for _, d := range derivations {
+		if d.Rebuild != nil && slices.ContainsFunc(causes, func(s Started) bool { return s.ID == d.Rebuild.Cause }) {
+			all = append(all, Started{d.Name, d.Rebuild.ID})
+		}
+	}
+	return all, err
+}
+
+// Await calls done with the index of each rebuild that finishes, and also waits for those that they have started. It fails as soon
+// as one pauses itself or is canceled.
+func Await(ctx context.Context, c *client.Client, w io.Writer, requested []Started, done func(int, *client.Derivation)) error {
+	all, err := withCaused(ctx, c, requested)
+	if err != nil {
+		return err
+	}
 	shown, finished := progress{w: w, printedAt: time.Now()}, map[int]bool{}
 	defer shown.clear()
 	for polls := backoff.New(firstPoll, lastPoll); ; polls.Wait(ctx.Done()) {
@@ -57,7 +87,11 @@ func Await(ctx context.Context, c *client.Client, w io.Writer, all []Started, do
 			case d.ID == s.ID:
 				shown.clear()
 				finished[i] = true
-				done(i, d)
+				if i < len(requested) {
+					done(i, d)
+				} else {
+					fmt.Fprintf(w, "Also rebuilt derivation %s\n", d.Name)
+				}
 			case busiest == nil || busiest.Rebuild.Phase == "waiting":
 				busiest = d
 			}

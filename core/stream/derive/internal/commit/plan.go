@@ -39,7 +39,7 @@ func (w *Writer) HasRoutes() bool { return len(w.targets) > 1 }
 func (w *Writer) CurrentPlan(hold bool) (transform.Plan, error) {
 	source, err := w.Topic(w.Meta.Topic)
 	m := w.SourceTopic()
-	if m != nil && errcode.Is(err, errcode.TopicReadOnly) { // it is only read
+	if m != nil && (errcode.Is(err, errcode.TopicReadOnly) || w.Backfills()) { // it is only read
 		source.Partitions, err = m.Partitions, nil
 	}
 	if err != nil {

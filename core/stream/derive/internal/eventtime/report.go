@@ -1,6 +1,7 @@
 package eventtime
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -96,6 +97,9 @@ func (s *State) Report(condition func() Condition) (streamtime.Report, bool) {
 		r.Stalled = "failing"
 	case r.Next < r.Inflow.End && time.Since(caughtUp) > behindAfter:
 		r.Stalled = streamtime.Behind
+	}
+	if s.Backfills() { // the records of the source itself are still to come
+		r.Inflow.End = math.MaxInt64
 	}
 	return r, true
 }

@@ -203,11 +203,24 @@ func (s *State) Append(ctx context.Context, tick streamtime.Tick, now time.Time)
 	return nil
 }
 
-// ParseTick reads a control batch of the source. It returns nil for the tick of another derivation.
-func (s *State) ParseTick(batch record.Batch) (*state.Tick, error) {
+// StageTick returns a tick that advances one stateful stage of a step to a stream time, whatever its records and its watermark are.
+func StageTick(d *metadata.Derivation, stage int, to int64) streamtime.Tick {
+	return streamtime.Tick{Tick: state.Tick{Watermark: to}, Derivation: tickID(d), Offset: int64(^stage)}
+}
+
+// ReadTick reads a control batch of the source, for a segment that ends before an offset. It returns nil for the tick of another
+// derivation. It applies a StageTick itself, and leaves only the due timers to the result.
+func (s *State) ReadTick(batch record.Batch, end int64) (*state.Tick, error) {
 	tick, err := streamtime.ParseTick(batch)
 	if err != nil || tick.Derivation != tickID(s.Meta) || tick.Rows != "" {
 		return nil, err
 	}
-	return &tick.Tick, nil
+	if tick.Offset >= 0 {
+		return &tick.Tick, nil
+	}
+	if stages, at := s.Stages(), ^tick.Offset; at < int64(len(stages)) && batch.BaseOffset() < end {
+		stages[at].Advance(tick.Watermark)
+		stages[at].Flush()
+	}
+	return &state.Tick{Watermark: streamtime.Unknown}, nil
 }

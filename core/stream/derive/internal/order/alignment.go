@@ -98,7 +98,7 @@ func aligns(p *step.Partition) bool {
 // source that derivations fill, only a task that has read ahead knows its time.
 func (a *alignment) applies(ctx context.Context) bool {
 	g := a.gate
-	if g.readBytes-a.checkedAt < step.SegmentBytes {
+	if g.readBytes-a.checkedAt < step.SegmentBytes || !g.Ticks() { // the others may have reached their last records
 		return false
 	}
 	by := g.Pipeline.Partitioning()

@@ -122,7 +122,7 @@ func (l *lookahead) previews() bool { return !l.Stateful() && l.time.Retimes() }
 // whether it sets them. A tail needs no scanner, because backpressure limits its backlog.
 func (l *lookahead) applies() bool {
 	undecided := !l.retimed && !l.Stateful() && l.Pipeline.Partitioning().OwnModule && l.time.Reached().Output == streamtime.Unknown
-	return !l.Meta.IsTail() && !l.Meta.OnRows() && l.retimed == l.previews() && !undecided
+	return !l.Meta.IsTail() && !l.Backfills() && !l.Meta.OnRows() && l.retimed == l.previews() && !undecided
 }
 
 func (l *lookahead) read(ctx context.Context, deadline time.Time) (done bool, err error) {

@@ -14,6 +14,11 @@ func Origin(id uint64, partition int32) string {
 	return fmt.Sprintf("%s%d/%d", originPrefix, id, partition)
 }
 
+// BackfillOrigin replaces Origin while the task reads the stand-in of its source, which has other offsets.
+func BackfillOrigin(id uint64, partition int32) string {
+	return fmt.Sprintf("%s%d/backfill/%d", originPrefix, id, partition)
+}
+
 // TimeOrigin is the name under which that task saves its streamtime.Lane in the source.
 func TimeOrigin(id uint64, partition int32) string {
 	return fmt.Sprintf("%s%d/time/%d", originPrefix, id, partition)

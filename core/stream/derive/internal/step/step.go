@@ -71,6 +71,12 @@ func (p *Partition) SourceTopic() *metadata.Topic { return p.Image().Topic(p.Met
 // Stateful reports whether a stage keeps state with a stream time. The state of a derivation on rows has none.
 func (p *Partition) Stateful() bool { return len(p.Pipeline.StateNames()) > 0 && !p.Meta.OnRows() }
 
+// Backfills reports whether the source is a stand-in; see metadata.Backfill.
+func (p *Partition) Backfills() bool { return p.Meta.Backfills() && !p.Meta.IsTail() }
+
+// Ticks reports whether the task advances stream time by itself. The watermark of a source does not hold for its stand-in.
+func (p *Partition) Ticks() bool { return !p.Meta.Aligns() && !p.Meta.Backfills() }
+
 // PipelineSpec describes the current or a replaced version of a step.
 func PipelineSpec(step *metadata.Derivation, version uint64) transform.Spec {
 	d := step.Declared()
@@ -96,6 +102,9 @@ func Input(step *metadata.Derivation) int {
 // InputTopic returns the topic of a derivation's input, given any of its steps.
 func InputTopic(step *metadata.Derivation, input int) string {
 	d := step.Declared()
+	if d.Backfill != nil {
+		return d.Backfill.Topic
+	}
 	if len(d.Inputs) == 0 {
 		return d.Topic
 	}

@@ -1,0 +1,87 @@
+package derive
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/stream/builtin"
+	"github.com/wasmill/wasmill/core/stream/transform"
+	"github.com/wasmill/wasmill/wasm/abi"
+)
+
+// periodSettings decide to which windows or intervals a timestamp belongs.
+var periodSettings = []string{"size", "advance", "calendar", "time_zone", "gap", "max_length", "sliding", "within", "before", "after"}
+
+// Timers are the stages of a derivation that write results when stream time passes.
+type Timers []TimedStage
+
+// TimedStage is a stage of Timers.
+type TimedStage struct {
+	Clock int   // the index in Stand.Clocks
+	Grace int64 // ms
+	// Alone means that the step writes only results of closed windows, with their timestamps.
+	Alone bool
+
+	// periods is equal in two stages that divide the same timestamps in the same way.
+	periods string
+	waits   bool // it is a window or a join, and no module of the user
+}
+
+// TimersOf describes a version of a derivation.
+func TimersOf(ctx context.Context, loader *transform.Loader, image *metadata.Image, d *metadata.Derivation) (all Timers, _ error) {
+	if d.OnRows() {
+		return nil, nil
+	}
+	clocks, timestamps, routed := 0, "", false
+	for i, s := range d.Stages {
+		traits, err := loader.Describe(ctx, image, s)
+		if err != nil {
+			return nil, err
+		}
+		stateful, err := loader.KeepsState(ctx, image.Module(s.Module, s.Version))
+		if err != nil {
+			return nil, err
+		}
+		if last := len(all) - 1; last >= 0 && (traits.SetsTimestamps || traits.Is(builtin.Unknown|builtin.EmitsState)) {
+			all[last].Alone = false
+		}
+		if traits.SetsTimestamps {
+			timestamps += settingsOf(s.Config, "timestamp")
+		}
+		if traits.FinalResults || traits.Is(builtin.Joins) || stateful && traits.Is(builtin.Unknown) {
+			all = append(all, TimedStage{
+				Clock: clocks, Grace: builtin.Milliseconds(cmp.Or(traits.Grace, s.DefaultGrace)), waits: traits.Waits(),
+				periods: traits.Plugin + settingsOf(traits.StateConfig, periodSettings...) + timestamps,
+				Alone:   traits.FinalResults && !routed && s.OnError != abi.OnErrorSkip,
+			})
+		}
+		if stateful {
+			clocks++
+		}
+		routed = routed || traits.Is(builtin.OnlyRoutes|builtin.Unknown) && (d.Shuffle == nil || i >= d.Shuffle.Stage)
+	}
+	return all, nil
+}
+
+func settingsOf(config []byte, names ...string) (text string) {
+	var all map[string]any
+	_ = json.Unmarshal(config, &all) // the plugin refuses a wrong configuration
+	for _, name := range names {
+		text += fmt.Sprintln(all[name])
+	}
+	return text
+}
+
+// Wait reports whether a stage is a window or a join.
+func (t Timers) Wait() bool {
+	return slices.ContainsFunc(t, func(s TimedStage) bool { return s.waits })
+}
+
+// Match reports whether one version can continue the windows and joins of another.
+func (t Timers) Match(other Timers) bool {
+	return slices.EqualFunc(t, other, func(a, b TimedStage) bool { return a.periods == b.periods })
+}

@@ -1,0 +1,255 @@
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/record/recordtest"
+	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/tests/harness"
+)
+
+// Click n has the key n % clickKeys, and follows the previous one after clickEvery. Every third click has a purchase.
+const clickKeys, clickPages, clickEvery, clickWindow = 11, 4, 100, 5000
+
+// eventFlow has the topics "clicks" and "buys". Each of its derivations has the name of its output.
+type eventFlow struct {
+	rebuiltFlow
+	began  int64 // the timestamp of click 0
+	clicks int
+	strays bool // the clicks of a key are in all partitions
+}
+
+// eventResult has the fields of all outputs.
+type eventResult struct {
+	N, Edition, Count int
+	Start             int64
+	Clicks, Buys      *struct{ N int }
+}
+
+func newEventFlow(t *testing.T, b *harness.Broker, replication int16, derivations ...string) *eventFlow {
+	f := &eventFlow{rebuiltFlow: rebuiltFlow{T: t, url: b.URL, c: b.Client(t)}, began: time.Now().Add(-24 * time.Hour).Truncate(time.Hour).UnixMilli()}
+	for _, name := range append([]string{"clicks", "buys"}, derivations...) {
+		harness.CreateTopic(t, f.c, client.TopicSpec{Name: name, Partitions: rebuildPartitions, Replication: replication})
+	}
+	for _, name := range derivations {
+		spec := client.DerivationSpec{Topic: "clicks", Output: name, Stages: eventStages(name, 0)}
+		if name == "pairs" {
+			spec.Topic, spec.Inputs = "", []client.DerivationInput{{Topic: "clicks", Key: "value.n"}, {Topic: "buys", Key: "value.n"}}
+		}
+		must(f.c.PutDerivation(deadline(t), name, spec))(t)
+	}
+	f.click(400)
+	return f
+}
+
+// eventStages close their windows at another stream time in every second edition.
+func eventStages(derivation string, edition int) []client.Stage {
+	mark := client.Stage{Module: "compute", Config: fmt.Appendf(nil, `{"set":{"edition":"%d"}}`, edition)}
+	waiting := func(module, settings string) []client.Stage {
+		return []client.Stage{{Module: module, Config: fmt.Appendf(nil, `{%s,"grace":"%ds"}`, settings, 1+edition%2*20)}, mark}
+	}
+	switch derivation {
+	case "per-key":
+		return waiting("aggregate", `"size":"5s"`)
+	case "per-page":
+		return waiting("aggregate", `"size":"5s","by":"value.page"`)
+	case "pairs":
+		return waiting("join", `"type":"left","within":"1s"`)
+	}
+	return []client.Stage{mark}
+}
+
+func (f *eventFlow) click(count int) {
+	f.Helper()
+	parts := map[string]map[int32][]record.Record{"clicks": {}, "buys": {}}
+	for n := f.clicks; n < f.clicks+count; n++ {
+		r := record.Record{
+			Key: []byte(strconv.Itoa(n % clickKeys)), Timestamp: f.began + int64(n)*clickEvery, Value: fmt.Appendf(nil, `{"n":%d,"page":%d}`, n, n%clickPages),
+		}
+		number := record.PartitionForKey(r.Key, rebuildPartitions)
+		if f.strays {
+			number = int32(n % rebuildPartitions)
+		}
+		parts["clicks"][number] = append(parts["clicks"][number], r)
+		if n%3 == 0 {
+			parts["buys"][number] = append(parts["buys"][number], r)
+		}
+	}
+	f.clicks += count
+	for topic, partitions := range parts {
+		for number, records := range partitions {
+			produceBatch(f.T, f.c, topic, number, recordtest.Build(f, sequence(must(f.c.AllocateProducerID(deadline(f.T)))(f), 0), records...))
+		}
+	}
+}
+
+// rebuild starts a rebuild, and returns its id.
+func (f *eventFlow) rebuild(derivation string, edition int) uint64 {
+	f.Helper()
+	d := must(client.Rebuilds{Client: f.c}.Start(deadline(f.T), derivation, client.RebuildSpec{Stages: eventStages(derivation, edition)}))(f)
+	if d.Rebuild == nil {
+		return d.ID
+	}
+	return d.Rebuild.ID
+}
+
+// clickUntilRebuilt keeps the sources busy until no derivation is being rebuilt.
+func (f *eventFlow) clickUntilRebuilt() {
+	f.Helper()
+	harness.Eventually(f, patience, func(ctx context.Context) error {
+		f.click(7)
+		all, err := f.c.Derivations(ctx)
+		for _, d := range all {
+			if d.Rebuild != nil {
+				return fmt.Errorf("%s: %+v", d.Name, d.Rebuild)
+			}
+		}
+		return err
+	})
+}
+
+// results returns the count of each window or click in an output, up to a click. It fails at a repetition, and at an edition that
+// follows a later one.
+func (f *eventFlow) results(output string, clicks int) (counts map[string]int, editions map[int]bool) {
+	f.Helper()
+	counts, editions = map[string]int{}, map[int]bool{}
+	for number := range int32(rebuildPartitions) {
+		edition := 0
+		for _, r := range rows(f.T, f.c, output, number) {
+			var v eventResult
+			if err := json.Unmarshal([]byte(r.Value), &v); err != nil {
+				f.Fatal(err)
+			}
+			id := strconv.Itoa(v.N)
+			if v.Start != 0 {
+				v.N = int(v.Start-f.began) / clickEvery
+				id = fmt.Sprint(r.Key, "@", v.N)
+			} else if v.Clicks != nil {
+				v.N, id = v.Clicks.N, fmt.Sprint(v.Clicks.N, v.Buys != nil)
+			}
+			if counts[id] > 0 || v.Edition < edition {
+				f.Fatalf("%s/%d repeats %s at offset %d, or returns from edition %d: %s", output, number, id, r.Offset, edition, r.Value)
+			}
+			if edition, editions[v.Edition] = v.Edition, true; v.N < clicks {
+				counts[id] = max(v.Count, 1)
+			}
+		}
+	}
+	return counts, editions
+}
+
+// check closes the windows of all clicks so far. Each output must then have every result once, and some of an edition.
+func (f *eventFlow) check(edition int, outputs ...string) {
+	f.Helper()
+	const perWindow = clickWindow / clickEvery
+	clicks := (f.clicks/perWindow + 2) * perWindow
+	f.click(clicks - f.clicks + 400)
+	for _, output := range outputs {
+		want := map[string]int{}
+		for n := range clicks {
+			switch output {
+			case "per-key":
+				want[fmt.Sprint(n%clickKeys, "@", n-n%perWindow)]++
+			case "per-page":
+				want[fmt.Sprint(n%clickPages, "@", n-n%perWindow)]++
+			case "pairs":
+				want[fmt.Sprint(n, n%3 == 0)]++
+			default:
+				want[strconv.Itoa(n)]++
+			}
+		}
+		harness.Eventually(f, patience, func(context.Context) error {
+			got, editions := f.results(output, clicks)
+			if !maps.Equal(got, want) || !editions[edition] {
+				missing := maps.Clone(want)
+				maps.DeleteFunc(missing, func(id string, count int) bool { return got[id] == count })
+				return fmt.Errorf("%s has %d of %d results and the editions %v, and lacks %.300s", output, len(got), len(want), editions, fmt.Sprint(missing))
+			}
+			return nil
+		})
+	}
+}
+
+var eventOutputs = []string{"copies", "per-key", "per-page", "pairs"}
+
+func TestRebuildContinuesEvents(t *testing.T) {
+	t.Parallel()
+	f := newEventFlow(t, harness.Start(t, harness.Options{}), 1, eventOutputs...)
+	for edition := 1; edition <= 2; edition++ {
+		for _, name := range eventOutputs {
+			f.rebuild(name, edition)
+		}
+		f.clickUntilRebuilt()
+		f.check(edition, eventOutputs...)
+	}
+}
+
+func TestRebuildOfEventsWhilePausedOrCanceled(t *testing.T) {
+	t.Parallel()
+	f := newEventFlow(t, harness.Start(t, harness.Options{}), 1, "copies", "per-key")
+	f.check(0, "copies", "per-key")
+	f.run(1, "has paused", "derive", "rebuild", "copies", "--stage", `compute,config={"set":{"x":"value.n + 'a'"}}`)
+	f.click(20)
+	f.run(0, "", "derive", "rebuild", "copies", "--cancel")
+	f.check(0, "copies", "per-key")
+
+	f.run(0, "", "derive", "pause", "copies")
+	f.click(20)
+	f.rebuild("copies", 1)
+	f.clickUntilRebuilt()
+	if _, editions := f.results("copies", 0); editions[1] {
+		t.Fatal("a paused derivation has written events")
+	}
+	f.run(0, "", "derive", "resume", "copies")
+
+	// A grace period that is raised in place opens no window again, and neither must the rebuild that follows.
+	raised := eventStages("per-key", 0)
+	raised[0] = eventStages("per-key", 1)[0]
+	must(f.c.PutDerivation(deadline(t), "per-key", client.DerivationSpec{Topic: "clicks", Output: "per-key", Stages: raised}))(t)
+	f.rebuild("per-key", 1)
+	f.clickUntilRebuilt()
+	f.check(1, "copies", "per-key")
+}
+
+func TestRebuildOfEventsSurvivesAKillInEachPhase(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it restarts a broker six times")
+	}
+	t.Parallel()
+	b := harness.Start(t, harness.Options{})
+	f := newEventFlow(t, b, 1, eventOutputs...)
+	for i, phase := range []string{"building", "stopping", "draining", "comparing", "writing", "done"} {
+		var ids []string
+		for n := range eventOutputs {
+			ids = append(ids, fmt.Sprint(f.rebuild(eventOutputs[(i+n)%len(eventOutputs)], i+1)))
+		}
+		f.click(130)
+		b.WaitLog(t, fmt.Sprintf(`rebuild advanced.*id\W+(%s)\W+phase\W+%s`, strings.Join(ids[2:], "|"), phase))
+		b.Kill(t)
+		b = b.Restart(t)
+		f.c = b.Client(t)
+		f.clickUntilRebuilt()
+	}
+	f.check(6, eventOutputs...)
+	awaitStandIns(t, b, false)
+}
+
+func TestRebuildOfEventsInACluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts a cluster")
+	}
+	t.Parallel()
+	f := newEventFlow(t, harness.StartCluster(t, 3, harness.Options{}).Brokers[0], 3, "per-key", "pairs")
+	f.rebuild("per-key", 1)
+	f.rebuild("pairs", 1)
+	f.clickUntilRebuilt()
+	f.check(1, "per-key", "pairs")
+}
