@@ -20,6 +20,7 @@ func aggregate(t *Traits, s settings) {
 	isFixed := s["size"] != nil || s["calendar"] != nil
 	t.Windows = !rows && (isFixed || s["gap"] != nil || s["sliding"] != nil)
 	t.KeepsWindows, t.TimeZone = t.Windows && s.has("keep"), s.text("time_zone")
+	t.TimeRule = s.valuesOf("size", "advance", "calendar", "time_zone", "gap", "max_length", "sliding")
 	t.UsesArrival = t.KeepsWindows && s["keep_from"] == "arrival"
 	t.MayKeep = t.Windows && isFixed && !slices.ContainsFunc([]string{"keep", "emit", "grace", "late", "top_groups"}, s.has)
 	t.FinalResults = t.Windows && !t.KeepsWindows && s["emit"] != "updates"

@@ -9,6 +9,7 @@ import (
 
 func compute(t *Traits, s settings) {
 	t.Role, t.SetsTimestamps, t.IgnoresValues = Conceals|AddsFields, s["timestamp"] != nil, true
+	t.TimeRule = s.valuesOf("timestamp")
 	t.Undescribed = !s.hasOnly("set", "remove", "value", "key", "headers", "timestamp", "max_ahead", "tombstones", "on_missing", "on_invalid")
 	t.Fields = s.paths("remove")
 	if t.ChangesKeys = s["key"] != nil; t.ChangesKeys {

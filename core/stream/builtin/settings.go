@@ -45,6 +45,14 @@ func (s settings) without(names ...string) []byte {
 	return config
 }
 
+// valuesOf returns a text that is equal for equal values of some settings.
+func (s settings) valuesOf(names ...string) (text string) {
+	for _, name := range names {
+		text += fmt.Sprintln(s[name])
+	}
+	return text
+}
+
 // texts returns a string, the strings of a list, or the keys or values of an object.
 func texts(setting any, values bool) (all []string) {
 	switch v := setting.(type) {

@@ -95,6 +95,7 @@ type Traits struct {
 	SmallResults   bool   // a result holds no part of a record but its numbers
 	SetsTimestamps bool   // the timestamps of the outputs are unrelated to those of the input
 	Span           int64  // the length of a join's interval, in ms
+	TimeRule       string // the settings that decide the timestamps of the outputs, or the windows or intervals of a timestamp
 	Grace          string // as configured
 	// For a stage that Waits, SuggestedGrace is the value for the setting "grace" if that is absent. LateUnset says that the
 	// configuration leaves open what becomes of a late record.

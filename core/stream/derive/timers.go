@@ -3,8 +3,6 @@ package derive
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/metadata"
@@ -12,9 +10,6 @@ import (
 	"github.com/wasmill/wasmill/core/stream/transform"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
-
-// periodSettings decide to which windows or intervals a timestamp belongs.
-var periodSettings = []string{"size", "advance", "calendar", "time_zone", "gap", "max_length", "sliding", "within", "before", "after"}
 
 // Timers are the stages of a derivation that write results when stream time passes.
 type Timers []TimedStage
@@ -50,12 +45,12 @@ func TimersOf(ctx context.Context, loader *transform.Loader, image *metadata.Ima
 			all[last].Alone = false
 		}
 		if traits.SetsTimestamps {
-			timestamps += settingsOf(s.Config, "timestamp")
+			timestamps += traits.TimeRule
 		}
 		if traits.FinalResults || traits.Is(builtin.Joins) || stateful && traits.Is(builtin.Unknown) {
 			all = append(all, TimedStage{
 				Clock: clocks, Grace: builtin.Milliseconds(cmp.Or(traits.Grace, s.DefaultGrace)), waits: traits.Waits(),
-				periods: traits.Plugin + settingsOf(traits.StateConfig, periodSettings...) + timestamps,
+				periods: traits.Plugin + traits.TimeRule + timestamps,
 				Alone:   traits.FinalResults && !routed && s.OnError != abi.OnErrorSkip,
 			})
 		}
@@ -65,15 +60,6 @@ func TimersOf(ctx context.Context, loader *transform.Loader, image *metadata.Ima
 		routed = routed || traits.Is(builtin.OnlyRoutes|builtin.Unknown) && (d.Shuffle == nil || i >= d.Shuffle.Stage)
 	}
 	return all, nil
-}
-
-func settingsOf(config []byte, names ...string) (text string) {
-	var all map[string]any
-	_ = json.Unmarshal(config, &all) // the plugin refuses a wrong configuration
-	for _, name := range names {
-		text += fmt.Sprintln(all[name])
-	}
-	return text
 }
 
 // Wait reports whether a stage is a window or a join.
