@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"sync"
 
 	"github.com/tetratelabs/wazero"
 
@@ -183,8 +184,9 @@ func trialError(err error) error {
 	return err
 }
 
-// compilerSupported finds out by compiling the smallest module there is.
-func compilerSupported() (err error) {
+// compilerSupported finds out by compiling the smallest module there is. It does so once, before any engine has a runtime: the
+// first runtime of a process stores wazero's version without a lock.
+var compilerSupported = sync.OnceValue(func() (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("the WebAssembly compiler does not support this machine: %v", r)
@@ -199,4 +201,4 @@ func compilerSupported() (err error) {
 		return fmt.Errorf("the WebAssembly compiler does not work on this machine: %w", err)
 	}
 	return compiled.Close(ctx)
-}
+})
