@@ -71,6 +71,9 @@ type Filter func(Edge) bool
 // Carries selects the edges along which records move. That excludes only lookups.
 func Carries(e Edge) bool { return e.Kind != Lookup }
 
+// Certain selects the edges that are not Possible.
+func Certain(e Edge) bool { return !e.Possible }
+
 // Any selects every edge.
 func Any(Edge) bool { return true }
 

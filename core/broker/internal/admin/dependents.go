@@ -48,7 +48,7 @@ func (svc *Derivations) CompleteRebuild(
 // visit checks a collected rebuild, and adds those that it needs. Only if its results can change do the readers of its events.
 func (s *rebuildSet) visit(ctx context.Context, name string, changes bool) error {
 	node, allow := flow.Derivation.Named(name), s.request.Allow
-	if flows.Of(s.image).Path(certain, node, node) != nil {
+	if flows.Of(s.image).Path(flow.Certain, node, node) != nil {
 		return errcode.New(errcode.InvalidRequest, "derivation %s cannot be rebuilt, because it reads its own results; replay it instead", name)
 	}
 	needsPast := s.needsPast(name, map[string]bool{})
@@ -75,8 +75,6 @@ func (s *rebuildSet) visit(ctx context.Context, name string, changes bool) error
 	}
 	return nil
 }
-
-func certain(e flow.Edge) bool { return !e.Possible }
 
 // readers returns the derivations whose source is a topic.
 func (s *rebuildSet) readers(topic string) []*metadata.Derivation {

@@ -149,13 +149,12 @@ func (r *run) await(ctx context.Context, holds func(*metadata.Rebuild) bool) err
 func (r *run) awaitUpstream(ctx context.Context) error {
 	return r.await(ctx, func(b *metadata.Rebuild) bool {
 		image, own := r.Meta.Image(), flow.Derivation.Named(r.name)
-		certain := func(e flow.Edge) bool { return !e.Possible }
 		for _, d := range image.Derivations() {
 			if d.Rebuild == nil || d.Name == r.name {
 				continue
 			}
 			graph, other := flows.Of(image.Rebuilt(r.name)), flow.Derivation.Named(d.Name)
-			if graph.Path(certain, other, own) != nil && graph.Path(certain, own, other) == nil {
+			if graph.Path(flow.Certain, other, own) != nil && graph.Path(flow.Certain, own, other) == nil {
 				return false
 			}
 		}

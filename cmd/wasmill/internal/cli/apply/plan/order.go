@@ -79,7 +79,7 @@ func (g *graph) visit(n *Node) {
 func (g *graph) feeders(n flow.Node) []flow.Node {
 	upstream := g.flow.Upstream(flow.Any, n)
 	if slices.Contains(upstream, n) {
-		return g.flow.Upstream(func(e flow.Edge) bool { return !e.Possible }, n)
+		return g.flow.Upstream(flow.Certain, n)
 	}
 	return upstream
 }
