@@ -134,6 +134,38 @@ func TestRebuildRecomputesTheWindowsOfDependents(t *testing.T) {
 	f.check(0, "per-key")
 }
 
+// The recomputed events have other offsets than the old ones.
+func TestRebuildGivesEachEventOfADependentOneDeadLetter(t *testing.T) {
+	t.Parallel()
+	f := newEventFlow(t, harness.Start(t, harness.Options{}), 1)
+	topic(t, f.c, "letters", 1)
+	f.derive("some", "clicks", "delete", someStages(0)[0])
+	f.derive("counts", "some", "compact", client.Stage{
+		Module: "validate", Config: []byte(`{"schema":{"properties":{"page":{"maximum":0}}}}`), OnError: "dead_letter", DeadLetterTopic: "letters",
+	}, client.Stage{Module: "aggregate"})
+	for edition := range 2 {
+		if edition > 0 {
+			f.run(0, "Also rebuilt derivation counts", "derive", "rebuild", "some", "--stage", "filter,config="+string(someStages(edition)[0].Config))
+		}
+		want := map[string]int{}
+		for n := range f.clicks {
+			if n%10 < keptClicks(edition) && n%clickPages > 0 {
+				want[fmt.Sprintf(`{"n":%d,"page":%d}`, n, n%clickPages)] = 1
+			}
+		}
+		harness.Eventually(f, patience, func(context.Context) error {
+			got := map[string]int{}
+			for _, r := range rows(t, f.c, "letters", 0) {
+				got[r.Value]++
+			}
+			if !maps.Equal(got, want) {
+				return fmt.Errorf("edition %d: the letters are %v, not %v", edition, got, want)
+			}
+			return nil
+		})
+	}
+}
+
 func TestRebuildRefusesDependentsThatItCannotRecompute(t *testing.T) {
 	t.Parallel()
 	f := newEventFlow(t, harness.Start(t, harness.Options{}), 1, "copies")

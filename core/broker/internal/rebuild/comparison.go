@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"slices"
 	"time"
 
@@ -36,7 +37,7 @@ const pageBytes = 2 << 20
 //	'k'  u32 length  identity  u32 partition  u8 side  u64 serial
 //
 // The identity is shared by all spellings of a row's key, and the serial is a hash of the spelling. For a dead letter, they are its
-// source position and a counter. The value is that counter (u64), and a batch with the record. A stored row has a digest in place of
+// origin and a counter. The value is that counter (u64), and a batch with the record. A stored row has a digest in place of
 // its value and headers.
 const (
 	firstEntry, pastEntries = "k", "l"
@@ -49,6 +50,8 @@ type comparison struct {
 	keys  identities
 	// lettersOf is the name of a derivation if its dead letters are compared, and not rows.
 	lettersOf string
+	// recomputed means that the stand-in has letters for recomputed events, whose offsets are not those of the source.
+	recomputed bool
 	// keepsOthers keeps the stored rows of which the stand-in has no record, because they may belong to other writers.
 	keepsOthers bool
 	// spared means that changes has kept a row only because a producer may have written it.
@@ -106,7 +109,8 @@ func (c *comparison) flush(ctx context.Context) error {
 	return batch.Apply(ctx)
 }
 
-// originOf returns the position of a dead letter's source record, or nil if another resource has written the letter.
+// originOf identifies the source record of a dead letter by its position, or else by its content. It returns nil if another
+// resource has written the letter.
 func (c *comparison) originOf(r *record.Record) []byte {
 	header := func(name string) []byte {
 		for _, h := range slices.Backward(r.Headers) {
@@ -118,6 +122,10 @@ func (c *comparison) originOf(r *record.Record) []byte {
 	}
 	if string(header(resume.HeaderDerivation)) != c.lettersOf {
 		return nil
+	}
+	if c.recomputed {
+		sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %q", r.Timestamp, r.Key, r.Value))
+		return sum[:]
 	}
 	return bytes.Join([][]byte{header(pipeline.HeaderTopic), header(pipeline.HeaderPartition), header(pipeline.HeaderOffset)}, []byte("/"))
 }
@@ -188,30 +196,13 @@ func (g group) has(s side, match func(entry) bool) bool {
 	return slices.ContainsFunc(g, func(e entry) bool { return e.side == s && match(e) })
 }
 
-// compare emits the changes for one identity, the tombstones first.
+// compare emits the changes for one identity.
 func (c *comparison) compare(g group, now time.Time, emit func(int32, *record.Record) error) error {
-	var removed, written group
-	for _, e := range g {
-		if e.side == stored && e.Value != nil && c.lettersOf == "" && c.removes(e, g) {
-			removed = append(removed, e)
-		}
-	}
-	for _, e := range removed {
-		written = append(written, entry{Record: tombstone(e.Key, g, now), number: e.number})
-	}
-	for _, e := range g {
-		switch {
-		case e.side == stored:
-		case c.lettersOf != "":
-			if !g.has(stored, func(entry) bool { return true }) {
-				written = append(written, e)
-			}
-		case e.Value != nil && !g.shows(e, removed):
-			for _, old := range removed { // a reader may get the new row before the tombstone of the old one
-				e.Timestamp = max(e.Timestamp, old.Timestamp+1)
-			}
-			written = append(written, e)
-		}
+	var written group
+	if c.lettersOf != "" {
+		written = c.newLetters(g)
+	} else {
+		written = c.changedRows(g, now)
 	}
 	for _, e := range written {
 		if err := emit(e.number, &e.Record); err != nil {
@@ -219,6 +210,38 @@ func (c *comparison) compare(g group, now time.Time, emit func(int32, *record.Re
 		}
 	}
 	return nil
+}
+
+// newLetters returns the letters that the output lacks. Several events can have the same content, so those are counted.
+func (c *comparison) newLetters(g group) group {
+	letters := slices.DeleteFunc(slices.Clone(g), func(e entry) bool { return e.side == stored })
+	known := len(g) - len(letters)
+	if known >= len(letters) || known > 0 && !c.recomputed {
+		return nil
+	}
+	return letters[known:]
+}
+
+// changedRows returns the tombstones first.
+func (c *comparison) changedRows(g group, now time.Time) (written group) {
+	var removed group
+	for _, e := range g {
+		if e.side == stored && e.Value != nil && c.removes(e, g) {
+			removed = append(removed, e)
+		}
+	}
+	for _, e := range removed {
+		written = append(written, entry{Record: tombstone(e.Key, g, now), number: e.number})
+	}
+	for _, e := range g {
+		if e.side == rebuilt && e.Value != nil && !g.shows(e, removed) {
+			for _, old := range removed { // a reader may get the new row before the tombstone of the old one
+				e.Timestamp = max(e.Timestamp, old.Timestamp+1)
+			}
+			written = append(written, e)
+		}
+	}
+	return written
 }
 
 // removes reports whether a stored row needs a tombstone.

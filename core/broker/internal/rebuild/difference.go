@@ -53,7 +53,7 @@ func (r *run) newDifference(b *metadata.Rebuild, s metadata.StandIn) (*differenc
 	}
 	d.rows = newComparison(store)
 	if s.Letters {
-		d.rows.lettersOf = r.name
+		d.rows.lettersOf, d.rows.recomputed = r.name, of.Backfill != nil
 	}
 	wrote := slices.ContainsFunc(flows.Of(image).From(flow.Derivation.Named(r.name)), func(e flow.Edge) bool {
 		return e.To.Name == s.Topic && !e.Possible
