@@ -40,14 +40,19 @@ func newEventFlow(t *testing.T, b *harness.Broker, replication int16, derivation
 		harness.CreateTopic(t, f.c, client.TopicSpec{Name: name, Partitions: rebuildPartitions, Replication: replication})
 	}
 	for _, name := range derivations {
-		spec := client.DerivationSpec{Topic: "clicks", Output: name, Stages: eventStages(name, 0)}
-		if name == "pairs" {
-			spec.Topic, spec.Inputs = "", []client.DerivationInput{{Topic: "clicks", Key: "value.n"}, {Topic: "buys", Key: "value.n"}}
-		}
-		must(f.c.PutDerivation(deadline(t), name, spec))(t)
+		f.put(name, eventStages(name, 0))
 	}
 	f.click(400)
 	return f
+}
+
+func (f *eventFlow) put(name string, stages []client.Stage) {
+	f.Helper()
+	spec := client.DerivationSpec{Topic: "clicks", Output: name, Stages: stages}
+	if name == "pairs" {
+		spec.Topic, spec.Inputs = "", []client.DerivationInput{{Topic: "clicks", Key: "value.n"}, {Topic: "buys", Key: "value.n"}}
+	}
+	must(f.c.PutDerivation(deadline(f.T), name, spec))(f)
 }
 
 // eventStages close their windows at another stream time in every second edition.
@@ -209,14 +214,38 @@ func TestRebuildOfEventsWhilePausedOrCanceled(t *testing.T) {
 		t.Fatal("a paused derivation has written events")
 	}
 	f.run(0, "", "derive", "resume", "copies")
+	f.check(1, "copies")
+}
 
-	// A grace period that is raised in place opens no window again, and neither must the rebuild that follows.
-	raised := eventStages("per-key", 0)
-	raised[0] = eventStages("per-key", 1)[0]
-	must(f.c.PutDerivation(deadline(t), "per-key", client.DerivationSpec{Topic: "clicks", Output: "per-key", Stages: raised}))(t)
-	f.rebuild("per-key", 1)
-	f.clickUntilRebuilt()
-	f.check(1, "copies", "per-key")
+// A change in place leaves windows closed or open that the new grace period would not, and the rebuild must continue from those.
+func TestRebuildAfterAChangeOfTheGracePeriod(t *testing.T) {
+	t.Parallel()
+	outputs := []string{"per-key", "pairs"}
+	f := newEventFlow(t, harness.Start(t, harness.Options{}), 1, outputs...)
+	f.check(0, outputs...)
+	for edition := 1; edition <= 2; edition++ { // raised, then lowered
+		for _, name := range outputs {
+			f.put(name, []client.Stage{eventStages(name, edition)[0], eventStages(name, edition-1)[1]})
+		}
+		f.click(3)
+		for _, name := range outputs {
+			f.rebuild(name, edition)
+		}
+		for _, name := range outputs {
+			harness.Eventually(f, patience, func(ctx context.Context) error {
+				d, err := f.c.Derivation(ctx, name)
+				if err != nil || d.Rebuild == nil {
+					return err
+				}
+				if strings.Contains(d.Rebuild.Error, "grace period was lowered") {
+					f.click(100)
+					f.run(0, "", "derive", "resume", name)
+				}
+				return fmt.Errorf("%s: %+v", name, d.Rebuild)
+			})
+		}
+		f.check(edition, outputs...)
+	}
 }
 
 func TestRebuildOfEventsSurvivesAKillInEachPhase(t *testing.T) {

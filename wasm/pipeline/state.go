@@ -234,7 +234,7 @@ func (s *statefulRun) applyTick(idleTo int64) error {
 		return err
 	}
 	if next := s.st.NextTimer(); next <= s.st.Time() {
-		s.overdue = new(next - s.st.Delay())
+		s.overdue = new(next - s.current.timing.behind(s.st))
 	}
 	return nil
 }

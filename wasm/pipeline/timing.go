@@ -22,7 +22,16 @@ type Timing struct {
 	Known bool
 	// OnlyTimers means that records have no outputs.
 	OnlyTimers bool
-	Delay      int64 // ms
+	// Delay is the grace period of a window or a join, in milliseconds. The state keeps track of it even without a promise.
+	Delay int64
+}
+
+// behind returns how much older than their time the outputs of a stage's pending timers are known to be.
+func (t Timing) behind(st *state.Stage) int64 {
+	if !t.Known {
+		return 0
+	}
+	return st.Delay()
 }
 
 // bound says that no record with a timestamp before at follows those of a source record.
@@ -113,14 +122,29 @@ func (p *Pipeline) Advance(table *state.Table, watermark, present int64) (moved 
 		}
 		st := table.Stage(s.stateName)
 		if to := st.Target(state.Tick{Watermark: min(watermark, st.Reached(present)), Stalled: true}); to > st.Time() {
-			st.Advance(to)
-			st.Flush()
+			s.advance(st, to)
 			moved = true
 		}
 		if next := st.NextTimer(); next <= st.Time() { // its outputs must not be late in later stages
-			watermark = min(watermark, next-st.Delay()-1)
+			watermark = min(watermark, next-s.timing.behind(st)-1)
 		}
 	}
 	table.Commit()
 	return moved
+}
+
+// AdvanceStage moves the stream time of the stage with an index in StateNames, if there is one.
+func (p *Pipeline) AdvanceStage(table *state.Table, index int, to int64) {
+	for _, s := range p.stages {
+		if s.stateful && slices.Index(p.stateNames, s.stateName) == index {
+			s.advance(table.Stage(s.stateName), to)
+		}
+	}
+}
+
+// advance moves stream time outside of a run. The state must know under which grace period the time passes.
+func (s *stage) advance(st *state.Stage, to int64) {
+	st.NoteDelay(s.timing.Delay)
+	st.Advance(to)
+	st.Flush()
 }

@@ -21,11 +21,10 @@ type Stand struct {
 	// Partial means that the task is paused, and that an output has a part of the results of later records.
 	Partial bool
 	Clocks  []Clock // of the stateful stages
-	Written int64   // the greatest timestamp of its results
 }
 
-// Clock has the stream time of a stage, and the time and the greatest delay of its next timers.
-type Clock struct{ Time, NextTimer, Delay int64 }
+// Clock has the results of the methods of state.Stage with these names.
+type Clock struct{ Time, NextTimer, Delay, Closed int64 }
 
 // StageTick returns the tick that advances a stateful stage of a step to a stream time. stage is an index in Stand.Clocks.
 func StageTick(step *metadata.Derivation, stage int, to int64) (record.Batch, error) {
@@ -76,9 +75,9 @@ func (t *task) noteStand() error {
 	if err := w.Unverified(); err != nil {
 		return err
 	}
-	s := &Stand{Next: w.Next(), Partial: w.Repeating(), Written: t.time.Reached().Output}
+	s := &Stand{Next: w.Next(), Partial: w.Repeating()}
 	for _, stage := range t.time.Stages() {
-		s.Clocks = append(s.Clocks, Clock{Time: stage.Time(), NextTimer: stage.NextTimer(), Delay: stage.Delay()})
+		s.Clocks = append(s.Clocks, Clock{Time: stage.Time(), NextTimer: stage.NextTimer(), Delay: stage.Delay(), Closed: stage.Closed()})
 	}
 	if table := t.state.table; table != nil && table.Err() != nil {
 		return table.Err()

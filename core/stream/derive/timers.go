@@ -8,7 +8,6 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/core/stream/transform"
-	"github.com/wasmill/wasmill/wasm/abi"
 )
 
 // Timers are the stages of a derivation that write results when stream time passes.
@@ -18,8 +17,6 @@ type Timers []TimedStage
 type TimedStage struct {
 	Clock int   // the index in Stand.Clocks
 	Grace int64 // ms
-	// Alone means that the step writes only results of closed windows, with their timestamps.
-	Alone bool
 
 	// periods is equal in two stages that divide the same timestamps in the same way.
 	periods string
@@ -31,8 +28,8 @@ func TimersOf(ctx context.Context, loader *transform.Loader, image *metadata.Ima
 	if d.OnRows() {
 		return nil, nil
 	}
-	clocks, timestamps, routed := 0, "", false
-	for i, s := range d.Stages {
+	clocks, timestamps := 0, ""
+	for _, s := range d.Stages {
 		traits, err := loader.Describe(ctx, image, s)
 		if err != nil {
 			return nil, err
@@ -41,9 +38,6 @@ func TimersOf(ctx context.Context, loader *transform.Loader, image *metadata.Ima
 		if err != nil {
 			return nil, err
 		}
-		if last := len(all) - 1; last >= 0 && (traits.SetsTimestamps || traits.Is(builtin.Unknown|builtin.EmitsState)) {
-			all[last].Alone = false
-		}
 		if traits.SetsTimestamps {
 			timestamps += traits.TimeRule
 		}
@@ -51,13 +45,11 @@ func TimersOf(ctx context.Context, loader *transform.Loader, image *metadata.Ima
 			all = append(all, TimedStage{
 				Clock: clocks, Grace: builtin.Milliseconds(cmp.Or(traits.Grace, s.DefaultGrace)), waits: traits.Waits(),
 				periods: traits.Plugin + traits.TimeRule + timestamps,
-				Alone:   traits.FinalResults && !routed && s.OnError != abi.OnErrorSkip,
 			})
 		}
 		if stateful {
 			clocks++
 		}
-		routed = routed || traits.Is(builtin.OnlyRoutes|builtin.Unknown) && (d.Shuffle == nil || i >= d.Shuffle.Stage)
 	}
 	return all, nil
 }

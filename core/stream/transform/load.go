@@ -342,6 +342,9 @@ func (l *Loader) configureStages(ctx context.Context, spec Spec, all steps, stag
 		if spec.PassesTime && !spec.Rows {
 			stages[i].Timing = all[i].timing()
 		}
+		if !spec.Rows && all[i].Waits() {
+			stages[i].Timing.Delay = all[i].grace()
+		}
 	}
 	return nil
 }

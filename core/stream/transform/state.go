@@ -28,3 +28,10 @@ func (p *Pipeline) Fires(table *state.Table, tick state.Tick) bool { return p.ru
 func (p *Pipeline) Advance(table *state.Table, watermark, present int64) bool {
 	return p.run != nil && p.run.Advance(table, watermark, present)
 }
+
+// AdvanceStage is pipeline.Pipeline.AdvanceStage.
+func (p *Pipeline) AdvanceStage(table *state.Table, index int, to int64) {
+	if p.run != nil {
+		p.run.AdvanceStage(table, index, to)
+	}
+}

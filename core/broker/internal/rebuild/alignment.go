@@ -155,15 +155,12 @@ type tick struct {
 
 // closed returns the time up to which a timed stage has closed its windows in a partition.
 func (v version) closed(stage, number int) int64 {
-	s, stand := v.timers[stage], v.stands[number]
-	at := stand.Clocks[s.Clock].Time
-	if at <= 0 {
+	s := v.timers[stage]
+	clock := v.stands[number].Clocks[s.Clock]
+	if clock.Time <= 0 {
 		return math.MinInt64
 	}
-	if s.Alone { // a grace period that was raised has opened no window again
-		return max(at-s.Grace, stand.Written+1)
-	}
-	return at - s.Grace
+	return max(clock.Time-s.Grace, clock.Closed) // the state learns of a lowered grace period only with the next record
 }
 
 // missingTicks returns the ticks after which both versions have closed the same windows of a timed stage. Those are the same in all

@@ -59,7 +59,8 @@ The rebuild continues in the cluster if this command or a broker is killed; repe
 	f.StringVar(&spec.Reads, "reads", "", "rows or events (default: as the derivation has chosen, or else as for a new one)")
 	f.BoolVar(&spec.AllowDataLoss, "allow-data-loss", false, "also rebuild if the source has lost records")
 	f.BoolVar(&spec.AllowDuplicates, "allow-duplicates", false, "also write rows that a stateful derivation on events would count again")
-	f.BoolVar(&spec.AllowMixed, "allow-mixed", false, "also rebuild from records that could be exposed, or into a topic with other writers")
+	f.BoolVar(&spec.AllowMixed, "allow-mixed", false,
+		"also rebuild from records that could be exposed, or into a topic with other writers; rebuild no readers of its events")
 	for _, other := range []string{"stage", "file", "no-wait", "reads", "allow-data-loss", "allow-duplicates", "allow-mixed"} {
 		cmd.MarkFlagsMutuallyExclusive("cancel", other)
 	}

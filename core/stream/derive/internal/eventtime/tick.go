@@ -218,9 +218,8 @@ func (s *State) ReadTick(batch record.Batch, end int64) (*state.Tick, error) {
 	if tick.Offset >= 0 {
 		return &tick.Tick, nil
 	}
-	if stages, at := s.Stages(), ^tick.Offset; at < int64(len(stages)) && batch.BaseOffset() < end {
-		stages[at].Advance(tick.Watermark)
-		stages[at].Flush()
+	if table := s.table(); table != nil && batch.BaseOffset() < end {
+		s.Pipeline.AdvanceStage(table, int(^tick.Offset), tick.Watermark)
 	}
 	return &state.Tick{Watermark: streamtime.Unknown}, nil
 }
