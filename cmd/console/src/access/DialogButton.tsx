@@ -31,7 +31,7 @@ export function DialogButton({ needs, dialog, disabled, ...button }: Props) {
   const title = denied && needs ? `Requires ${needs[0]} permission on ${needs.slice(1).join(" ")}` : undefined;
   return (
     <>
-      <Button {...button} disabled={disabled || denied} title={title} onClick={() => setOpen(true)} />
+      <Button {...button} disabled={disabled || denied} title={title ?? button.title} onClick={() => setOpen(true)} />
       {open && dialog(() => setOpen(false))}
     </>
   );

@@ -2,6 +2,7 @@ import { Database, Pause, Play, Trash2 } from "lucide-react";
 import { useState, type ReactNode } from "react";
 import { Link } from "wouter";
 import { path, request, useAction, type Derivation, type Pipeline, type ResourceProblem, type View } from "../api";
+import { RebuildButton, RebuildProgress } from "../derivations/Rebuild";
 import { ProblemNotices, toneOf } from "../problems/ProblemNotices";
 import { labelOf, resourceURL } from "../problems/resources";
 import { problemsOf, useProblems } from "../problems/useProblems";
@@ -125,7 +126,15 @@ export function TransformTable({ rows, derivations, empty }: Props) {
           ...(derivations ? [] : [kindColumn]),
           { header: "Name", cell: (r) => <Name {...r} />, sort: (r) => r.name, width: "24%" },
           { header: "Output", cell: (r) => <Destination {...r} />, width: "24%" },
-          { header: "Status", cell: (r) => <Status of={r} problems={problems} /> },
+          {
+            header: "Status",
+            cell: (r) => (
+              <>
+                <Status of={r} problems={problems} />
+                {"output" in r.transform && <RebuildProgress derivation={r.transform} />}
+              </>
+            ),
+          },
           { header: "Records", cell: (r) => <AccountSummary name={r.name} account={r.account} />, width: "22%" },
           {
             header: "Errors",
@@ -159,6 +168,7 @@ export function TransformTable({ rows, derivations, empty }: Props) {
                     {isPaused(r) ? <Play /> : <Pause />}
                   </Button>
                 )}
+                {"output" in r.transform && <RebuildButton derivation={r.transform} />}
                 <Button
                   small
                   variant="ghost"

@@ -1,1 +1,0 @@
-import{at as e,wt as n}from"./index-BdeaD84Z.js";import{t}from"./TopicInput-CIEuZtQs.js";var r=n();function i(n){let{data:i}=e(`/subjects`,{refresh:!1});return r.jsx(t,{...n,spellCheck:!1,names:i??[]})}export{i as t};
