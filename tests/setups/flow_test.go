@@ -20,6 +20,7 @@ type flow struct {
 	windows   *topic  // the results of the windows; may be nil
 	totals    *totals // may be nil
 	pairs     *pairs  // may be nil
+	sums      *topic  // the totals of the table's rows; may be nil
 	rounds    []flowRound
 
 	aggregations []*aggregation
@@ -125,6 +126,15 @@ func (f *flow) windowSettings(settings string) string {
 
 // generateFlow gives three of five consecutive seeds the default settings.
 func generateFlow(seed uint64) *setup {
+	g := drawFlow(seed)
+	g.addSums()
+	return g.setup
+}
+
+// generateFlowForReversion omits the steps that are younger than the seeds of reversions.
+func generateFlowForReversion(seed uint64) *setup { return drawFlow(seed).setup }
+
+func drawFlow(seed uint64) *flowGenerator {
 	s := &setup{seed: seed, name: fmt.Sprint("f", seed), kinds: map[string]bool{}, source: &topic{}, flow: &flow{defaults: (seed+1)%5 >= 2}}
 	base := &generator{Rand: rand.New(rand.NewPCG(seed, 1)), setup: s, partitions: map[*topic]int32{}, clock: firstEventTime}
 	g := &flowGenerator{generator: base, flow: s.flow}
@@ -152,7 +162,7 @@ func generateFlow(seed uint64) *setup {
 		g.addIrregularEvents()
 	}
 	g.assignBits()
-	return s
+	return g
 }
 
 // eventBatches returns the batches of a phase that do not hold rows.

@@ -83,6 +83,9 @@ func (r *flowRun) execute(timeout *time.Timer) {
 		if r.totals != nil && !r.failed() {
 			r.checkTotals(out)
 		}
+		if r.sums != nil && !r.failed() {
+			r.checkSums()
+		}
 		if r.pairs != nil && !r.failed() {
 			r.checkPairs(out)
 		}

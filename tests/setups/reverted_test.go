@@ -131,7 +131,7 @@ func TestSetupsFindRevertedFixes(t *testing.T) {
 	t.Parallel()
 	binary := brokenBinary(t)
 	seeds := map[bool][]uint64{} // by reversion.flow
-	generators := map[bool]func(uint64) *setup{false: generateForReversion, true: generateFlow}
+	generators := map[bool]func(uint64) *setup{false: generateForReversion, true: generateFlowForReversion}
 	for _, name := range reversions.names() {
 		fix := reversions[name]
 		seeds[fix.flow] = append(seeds[fix.flow], fix.seed)

@@ -152,7 +152,7 @@ func TestEveryKindOfFlow(t *testing.T) {
 		"rows by producer", "rows by link", "rows by webhook", "events by producer", "events by link", "events by webhook", "2 fillers",
 		"repartitioned filler", "repartitioned step", "windows by a field", "add a step", "remove a step", "replace a step",
 		"table behind a paused link", "windows of a paused link and another stream", "add partitions before a backlog",
-		"totals by key", "events without a key", "a second partitioner", "stream join",
+		"totals by key", "events without a key", "a second partitioner", "stream join", "totals of rows", "rebuild",
 		"disorder", "late event", "future event", "future event by link", "late event after the results", "text for a number", "not JSON",
 		"rejection by a pipeline", "stop of a view", "stop of a derivation",
 	}) {
