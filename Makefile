@@ -75,7 +75,7 @@ DIST_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd6
 	generate console console-test kafka-test memory-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults kafka-faults upgrades setups mutate cross vuln \
 	bench compare peers results demo cluster-demo check ci ci-full ci-test ci-race ci-kafka ci-kafka-faults ci-slow ci-crash ci-fuzz \
 	ci-sdk ci-cross test-binary librdkafka seaweedfs iceberg-tools iceberg-test iceberg-bench nexmark-tools nexmark-test \
-	clickhouse-test postgres-test tpch-test nexmark lint-types tools clean
+	clickhouse-test postgres-test tpch-tools tpch-test tpch nexmark lint-types tools clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -117,6 +117,9 @@ seaweedfs:
 
 iceberg-tools: seaweedfs
 	tests/iceberg/install.sh $(TOOLS)/iceberg-test
+
+tpch-tools:
+	tests/tpch/install.sh $(TOOLS)/tpch
 
 nexmark-tools:
 	benchmarks/nexmark/install.sh $(TOOLS)/nexmark
@@ -182,8 +185,7 @@ postgres-test: test-binary ## test the PostgreSQL sink with a real server, also 
 nexmark-test: test-binary nexmark-tools ## compare the results of the Nexmark queries with DuckDB's; needs Cargo and Python
 	$(WITH_BINARY) WASMILL_TEST_NEXMARK_TOOLS=$(TOOLS)/nexmark $(GOTEST) -count=1 -timeout 40m $(TESTFLAGS) ./benchmarks/nexmark
 
-tpch-test: test-binary ## compare the results of the TPC-H queries with DuckDB's while the tables change; needs Python
-	tests/tpch/install.sh $(TOOLS)/tpch
+tpch-test: test-binary tpch-tools ## compare the results of the TPC-H queries with DuckDB's while the tables change; needs Python
 	$(WITH_BINARY) WASMILL_TEST_TPCH_TOOLS=$(TOOLS)/tpch $(GOTEST) -count=1 -timeout 40m ./tests/tpch $(TESTFLAGS)
 
 race: ## every test under the race detector, three times over, in a random order
@@ -280,6 +282,9 @@ iceberg-bench: iceberg-tools ## benchmark the Iceberg sink against PyIceberg (op
 
 nexmark: nexmark-tools ## benchmark the Nexmark queries against Flink with Kafka (options in BENCHFLAGS); needs Cargo, Python, a JDK and Maven
 	$(GO) run ./benchmarks/nexmark -tools $(TOOLS) $(BENCHFLAGS)
+
+tpch: tpch-tools ## benchmark TPC-H under changes against Flink with Kafka (options in BENCHFLAGS); needs Python, a JDK and Maven
+	$(GO) run ./benchmarks/tpch -tools $(TOOLS) $(BENCHFLAGS)
 
 results: iceberg-tools nexmark-tools ## measure this commit and write benchmarks/RESULTS.md and the README's figures; see benchmarks/README.md
 	tests/clickhouse/install.sh $(TOOLS)/clickhouse

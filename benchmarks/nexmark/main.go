@@ -4,172 +4,118 @@ package main
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"flag"
 	"fmt"
+	"io/fs"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"slices"
-	"strings"
-	"syscall"
-	"time"
+	"sync/atomic"
 
-	"github.com/wasmill/wasmill/benchmarks/internal/thirdparty"
-	"github.com/wasmill/wasmill/benchmarks/measure"
-	"github.com/wasmill/wasmill/tests/launch"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/wasmill/wasmill/benchmarks/internal/sqlbench"
 )
 
-// benchmark has the settings of a run.
-type benchmark struct {
-	queries                       []string
-	side, binary, tools, profiles string
-	events, warm, partitions      int
-	checkpoint, timeout           time.Duration
-	compare, fill                 bool
-	load                          workload // the warm-up and the measured events
+//go:embed flink.sql
+var flinkSQL string
+
+// suite implements sqlbench.Suite.
+type suite struct {
+	events, warm int
+	compare      bool
+	load         workload // the warm-up and the measured events
 }
 
 func main() {
-	var b benchmark
-	queries := flag.String("queries", strings.Join(allQueries(), ","), "comma-separated queries")
-	flag.StringVar(&b.side, "side", "both", "wasmill, flink or both")
-	flag.IntVar(&b.events, "events", 2_000_000, "events to measure")
-	flag.IntVar(&b.warm, "warm", 4_000_000, "events to process before the measurement")
-	flag.IntVar(&b.load.rate, "rate", 10_000, "events per second of event time, from 200")
-	flag.IntVar(&b.partitions, "partitions", 4, "partitions of each topic, up to 16")
-	flag.DurationVar(&b.checkpoint, "checkpoint", 10*time.Second, "Flink's checkpoint interval")
-	flag.DurationVar(&b.timeout, "timeout", 20*time.Minute, "limit for one query on one side")
-	flag.BoolVar(&b.compare, "compare", false, "compare all rows with DuckDB's, not only their number")
-	flag.BoolVar(&b.fill, "fill-cache", true, "fill the page cache before each measurement, as on a long-running machine")
-	flag.StringVar(&b.profiles, "profiles", "", "directory for CPU profiles of Wasmill, in a subdirectory per query")
-	flag.StringVar(&b.binary, "binary", "", "the wasmill program; built from this tree by default")
-	flag.StringVar(&b.tools, "tools", ".tools", "directory for Kafka and Flink; install.sh must have filled its nexmark")
-	flag.Parse()
-	b.queries, b.load.events = strings.Split(*queries, ","), b.warm+b.events
-
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := b.main(ctx)
-	stop()
-	if err != nil {
+	var s suite
+	flag.IntVar(&s.events, "events", 2_000_000, "events to measure")
+	flag.IntVar(&s.warm, "warm", 4_000_000, "events to process before the measurement")
+	flag.IntVar(&s.load.rate, "rate", 10_000, "events per second of event time, from 200")
+	flag.BoolVar(&s.compare, "compare", false, "compare all rows with DuckDB's, not only their number")
+	if err := sqlbench.Main(&s); err != nil {
 		fmt.Fprintln(os.Stderr, "nexmark:", err)
 		os.Exit(1)
 	}
 }
 
-func (b *benchmark) validate() (err error) {
-	for _, query := range b.queries {
-		_, unknown := inputsOf(query)
-		err = errors.Join(err, unknown)
+func (*suite) Queries() []string { return allQueries() }
+func (*suite) Manifests() fs.FS  { return manifests }
+
+func (s *suite) Generate(ctx context.Context, dir, tools string, queries []string) error {
+	if s.events < 1 || s.warm < 0 || s.load.rate < 200 {
+		return errors.New("-events, -warm or -rate is out of range; see -help")
 	}
-	if !slices.Contains([]string{"wasmill", "flink", "both"}, b.side) {
-		err = errors.Join(err, errors.New("-side must be wasmill, flink or both"))
-	}
-	if b.events < 1 || b.warm < 0 || b.load.rate < 200 || b.partitions < 1 || b.partitions > 16 {
-		err = errors.Join(err, errors.New("-events, -warm, -rate or -partitions is out of range; see -help"))
-	}
-	return err
+	s.load.dir, s.load.events = dir, s.warm+s.events
+	return s.load.generate(ctx, filepath.Join(tools, "nexmark"), queries)
 }
 
-func (b *benchmark) main(ctx context.Context) (err error) {
-	if err := b.validate(); err != nil {
-		return err
-	}
-	if b.tools, err = filepath.Abs(b.tools); err != nil {
-		return err
-	}
-	if b.load.dir, err = os.MkdirTemp("", "nexmark-"); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(b.load.dir)) }()
-	if b.binary == "" && b.side != "flink" {
-		if b.binary, err = launch.Build(ctx, b.load.dir); err != nil {
-			return err
-		}
-	}
-	if err := b.load.generate(ctx, filepath.Join(b.tools, "nexmark"), b.queries); err != nil {
-		return err
-	}
-	var flink *flinkSide
-	if b.side != "wasmill" {
-		if flink, err = startFlinkSide(ctx, b); err != nil {
-			return err
-		}
-		defer func() { err = errors.Join(err, flink.stop()) }()
-	}
-	return b.measureAll(ctx, flink)
+func (s *suite) Describe() (unit, data string) {
+	return "events", fmt.Sprintf("%d events after a warm-up of %d, at %d per second of event time", s.events, s.warm, s.load.rate)
 }
 
-// failures has the queries whose measurements have failed.
-type failures struct {
-	unfinished []string // by Flink, which is a result of the comparison
-	other      []string
-}
-
-func (f *failures) add(side, query string, err error) {
-	if side == "Flink" && errors.Is(err, errUnfinished) {
-		f.unfinished = append(f.unfinished, query)
-	} else {
-		f.other = append(f.other, query)
+func (s *suite) Flink(query string) sqlbench.FlinkQuery {
+	heap := "-Xmx2g"
+	if slices.Contains([]string{"q4", "q9", "q18", "q19", "q20"}, query) { // they keep bids until the run ends
+		heap = "-Xmx6g"
+	}
+	return sqlbench.FlinkQuery{
+		SQL: flinkSQL, PrimaryKey: primaryKeys[query], Inputs: inputsOf(query), JVM: []string{heap, "-Dnexmark.events=" + s.load.eventFile()},
 	}
 }
 
-// check returns the error of a run with a number of queries. Flink must finish one of them.
-func (f *failures) check(queries int) error {
-	if len(f.other) > 0 || len(f.unfinished) == queries {
-		return fmt.Errorf("measurements failed: %s", strings.Join(slices.Concat(f.other, f.unfinished), ", "))
-	}
-	return nil
-}
-
-// measureAll prints the table, also if measurements fail. flink may be nil.
-func (b *benchmark) measureAll(ctx context.Context, flink *flinkSide) error {
-	var rows []row
-	var failed failures
-	attempt := func(side, query string, run func(ctx context.Context, query, dir string) (sample, error)) *sample {
-		s, err := b.inDirectory(ctx, query, run)
-		if err != nil {
-			failed.add(side, query, err)
-			fmt.Fprintf(os.Stderr, "%s on %s failed: %v\n", query, side, err)
-			return nil
-		}
-		fmt.Fprintf(os.Stderr, "%s on %s: %v of CPU time, %v of it in JIT compilers, %d MiB\n", query, side, s.cpu, s.compiler, s.peakBytes>>20)
-		return &s
-	}
-	for _, query := range b.queries {
-		r := row{query: query}
-		if b.side != "flink" && ctx.Err() == nil {
-			r.wasmill = attempt("Wasmill", query, b.measureWasmill)
-		}
-		if flink != nil && ctx.Err() == nil {
-			r.flink = attempt("Flink", query, flink.measure)
-		}
-		rows = append(rows, r)
-	}
-	fmt.Printf("%d events after a warm-up of %d, at %d per second of event time, in %d partitions. Kafka %s, Flink checkpoints every %v. %s.\n\n%s",
-		b.events, b.warm, b.load.rate, b.partitions, thirdparty.KafkaVersion, b.checkpoint, measure.Machine(), table(rows, b.events))
-	if err := failed.check(len(rows)); err != nil {
-		return err
-	}
-	if len(failed.unfinished) > 0 {
-		fmt.Printf("\nFlink did not finish %s. The means cover the other queries.\n", strings.Join(failed.unfinished, ", "))
-	}
-	return ctx.Err()
-}
-
-// inDirectory gives a measurement its time limit and a directory for its data.
-func (b *benchmark) inDirectory(ctx context.Context, query string, run func(context.Context, string, string) (sample, error)) (sample, error) {
-	if b.fill { // removing the data of the last measurement has freed memory
-		if err := measure.FillPageCache(ctx, b.tools); err != nil {
-			return sample{}, err
-		}
-	}
-	dir, err := os.MkdirTemp(b.load.dir, query+"-")
+// Play reads the rows while it writes the events.
+func (s *suite) Play(ctx context.Context, j *sqlbench.Job) (sqlbench.Work, error) {
+	f, err := newFeed(s.load, []string{j.Broker}, j.Partitions)
 	if err != nil {
-		return sample{}, err
+		return sqlbench.Work{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, b.timeout)
-	defer cancel()
-	s, err := run(ctx, query, dir)
-	return s, errors.Join(err, os.RemoveAll(dir))
+	defer f.client.Close()
+	r, err := openResult(s.load, j.Query, []string{j.Broker}, s.compare)
+	if err != nil {
+		return sqlbench.Work{}, err
+	}
+	defer r.client.Close()
+	work, working := errgroup.WithContext(ctx)
+	var processed atomic.Bool
+	work.Go(func() error {
+		if err := r.readUntil(working, func() (bool, error) { return processed.Load() && r.got >= r.want, nil }); err != nil {
+			return err
+		}
+		return r.verify(working, f)
+	})
+	var processErr error // it tells an unfinished query from missing rows, but the reader may fail first
+	work.Go(func() error {
+		processErr = s.process(working, j, f)
+		processed.Store(processErr == nil)
+		return processErr
+	})
+	if err = work.Wait(); !errors.Is(err, processErr) {
+		err = errors.Join(err, processErr)
+	}
+	return sqlbench.Work{Records: s.events, Rows: r.want}, err
+}
+
+// process writes the warm-up and then the measured events, and waits for each.
+func (s *suite) process(ctx context.Context, j *sqlbench.Job, f *feed) error {
+	if j.OnWasmill {
+		if err := f.writeSide(ctx); err != nil {
+			return err
+		}
+	}
+	warm, err := f.write(ctx, inputsOf(j.Query), 0, s.warm)
+	if err == nil {
+		err = j.Await(ctx, warm)
+	}
+	if err != nil {
+		return err
+	}
+	j.Begin()
+	measured, err := f.write(ctx, inputsOf(j.Query), s.warm, s.load.events)
+	if err != nil {
+		return err
+	}
+	return j.Await(ctx, warm+measured)
 }

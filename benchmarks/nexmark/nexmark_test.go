@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/wasmill/wasmill/benchmarks/internal/sqlbench"
 	"github.com/wasmill/wasmill/tests/launch"
 )
 
@@ -46,10 +47,10 @@ func TestManifestsApply(t *testing.T) {
 	if err != nil || len(files) != len(allQueries()) {
 		t.Fatalf("the manifests are %v (%v), want one for each of %v", files, err, allQueries())
 	}
-	w, err := startWasmill(t.Context(), launch.Options{Binary: testBinary(t), DataDir: t.TempDir()}, 1, 1)
+	w, err := sqlbench.StartWasmill(t.Context(), manifests, launch.Options{Binary: testBinary(t), DataDir: t.TempDir()}, 1, 1)
 	check(t, err)
 	defer func() { check(t, w.StopAll()) }()
-	check(t, w.deploy(t.Context(), allQueries()...))
+	check(t, w.Deploy(t.Context(), allQueries()...))
 }
 
 func TestDifferentRowsAreFound(t *testing.T) {
@@ -91,7 +92,7 @@ func TestUpdatesReplaceRows(t *testing.T) {
 type scenario struct {
 	name                string
 	brokers, partitions int
-	run                 func(context.Context, *testing.T, *wasmill, *feed)
+	run                 func(context.Context, *testing.T, *sqlbench.Wasmill, *feed)
 }
 
 func TestResultsEqualDuckDB(t *testing.T) {
@@ -109,7 +110,7 @@ func TestResultsEqualDuckDB(t *testing.T) {
 }
 
 func (s scenario) test(t *testing.T, binary string, load workload) {
-	w, err := startWasmill(t.Context(), launch.Options{Binary: binary, DataDir: t.TempDir()}, s.brokers, s.partitions)
+	w, err := sqlbench.StartWasmill(t.Context(), manifests, launch.Options{Binary: binary, DataDir: t.TempDir()}, s.brokers, s.partitions)
 	check(t, err)
 	defer func() {
 		if t.Failed() {
@@ -119,17 +120,17 @@ func (s scenario) test(t *testing.T, binary string, load workload) {
 	}()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	f, err := newFeed(load, w.addresses(), s.partitions)
+	f, err := newFeed(load, w.Addresses(), s.partitions)
 	check(t, err)
 	defer f.client.Close()
 	check(t, f.writeSide(ctx))
 	s.run(ctx, t, w, f)
 
-	caughtUp := func() (bool, error) { return w.settled(ctx) }
+	caughtUp := func() (bool, error) { return w.Settled(ctx) }
 	check(t, launch.Poll(ctx, 500*time.Millisecond, caughtUp))
 	for _, query := range allQueries() {
 		t.Run(query, func(t *testing.T) {
-			r, err := openResult(load, query, w.addresses(), true)
+			r, err := openResult(load, query, w.Addresses(), true)
 			check(t, err)
 			defer r.client.Close()
 			if len(r.balance) < 2 {
@@ -143,7 +144,7 @@ func (s scenario) test(t *testing.T, binary string, load workload) {
 	check(t, launch.Poll(ctx, 500*time.Millisecond, caughtUp))
 }
 
-func describe(t *testing.T, w *wasmill) {
+func describe(t *testing.T, w *sqlbench.Wasmill) {
 	log, err := os.ReadFile(filepath.Join(w.Options.DataDir, "wasmill.log"))
 	t.Logf("the log ends with (%v):\n%s", err, log[max(0, len(log)-4000):])
 	if b := w.Brokers[0]; b != nil {
@@ -159,20 +160,20 @@ func writePart(ctx context.Context, t *testing.T, f *feed, part, parts int) {
 	check(t, err)
 }
 
-func live(ctx context.Context, t *testing.T, w *wasmill, f *feed) {
-	check(t, w.deploy(ctx, allQueries()...))
+func live(ctx context.Context, t *testing.T, w *sqlbench.Wasmill, f *feed) {
+	check(t, w.Deploy(ctx, allQueries()...))
 	writePart(ctx, t, f, 0, 1)
 }
 
-func backlog(ctx context.Context, t *testing.T, w *wasmill, f *feed) {
+func backlog(ctx context.Context, t *testing.T, w *sqlbench.Wasmill, f *feed) {
 	writePart(ctx, t, f, 0, 1)
-	check(t, w.deploy(ctx, allQueries()...))
+	check(t, w.Deploy(ctx, allQueries()...))
 }
 
 // kills ends each broker in turn just after a write, while the queries process it, and writes more while it is down.
 // The last kill follows the end markers, which close the long windows.
-func kills(ctx context.Context, t *testing.T, w *wasmill, f *feed) {
-	check(t, w.deploy(ctx, allQueries()...))
+func kills(ctx context.Context, t *testing.T, w *sqlbench.Wasmill, f *feed) {
+	check(t, w.Deploy(ctx, allQueries()...))
 	const parts = 7
 	for part := 0; part < parts; part += 2 {
 		victim := part / 2 % len(w.Brokers)

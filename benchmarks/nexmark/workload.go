@@ -17,6 +17,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/wasmill/wasmill/benchmarks/internal/sqlbench"
 )
 
 var (
@@ -50,23 +52,16 @@ func allQueries() (names []string) {
 	return names
 }
 
-func manifestOf(query string) string { return "queries/" + query + ".yaml" }
-
 // inputsOf returns the event topics that a query reads.
-func inputsOf(query string) ([]string, error) {
+func inputsOf(query string) []string {
 	var manifest struct {
 		Derivations []struct {
 			Topic  string
 			Inputs []struct{ Topic string }
 		}
 	}
-	text, err := manifests.ReadFile(manifestOf(query))
-	if err != nil {
-		return nil, fmt.Errorf("there is no query %q; choose from q0 to q22", query)
-	}
-	if err := yaml.Unmarshal(text, &manifest); err != nil {
-		return nil, err
-	}
+	text, _ := manifests.ReadFile(sqlbench.ManifestOf(query))
+	_ = yaml.Unmarshal(text, &manifest) // TestManifestsApply checks the files
 	var read []string
 	for _, d := range manifest.Derivations {
 		read = append(read, d.Topic)
@@ -74,7 +69,7 @@ func inputsOf(query string) ([]string, error) {
 			read = append(read, input.Topic)
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(eventTopics), func(topic string) bool { return !slices.Contains(read, topic) }), nil
+	return slices.DeleteFunc(slices.Clone(eventTopics), func(topic string) bool { return !slices.Contains(read, topic) })
 }
 
 // workload is a sequence of events and the results that queries must have for it.

@@ -47,7 +47,7 @@ func (c *cluster) apply(t *testing.T, path string) {
 }
 
 // write returns when the changes are acknowledged. Each small part is flushed, so that the tables change side by side.
-func (c *cluster) write(t *testing.T, changes []change) {
+func (c *cluster) write(t *testing.T, changes []Change) {
 	t.Helper()
 	producers := map[string]*client.Producer{}
 	for part := range slices.Chunk(changes, 500) {
@@ -69,7 +69,7 @@ func (c *cluster) write(t *testing.T, changes []change) {
 
 // await waits until no derivation lags and all results are right. The lags are not read at one moment, so a change can
 // be on its way between two derivations while both report none. A wrong result therefore fails only at the deadline.
-func (c *cluster) await(t *testing.T, results []result) {
+func (c *cluster) await(t *testing.T, results []Result) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), *patience)
 	defer cancel()
@@ -100,11 +100,11 @@ func (c *cluster) lag(ctx context.Context, t *testing.T) error {
 	return err
 }
 
-func (c *cluster) compare(ctx context.Context, results []result) (all error) {
+func (c *cluster) compare(ctx context.Context, results []Result) (all error) {
 	for _, want := range results {
 		got, err := c.rows(ctx, want.Query)
 		if err == nil {
-			err = want.compare(got)
+			err = want.Compare(got)
 		}
 		all = errors.Join(all, err)
 	}

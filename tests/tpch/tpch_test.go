@@ -1,6 +1,5 @@
 //go:build unix
 
-// Package tpch compares the results of the TPC-H queries with DuckDB's while the tables change.
 package tpch
 
 import (
@@ -25,7 +24,7 @@ var patience = flag.Duration("tpch-patience", harness.Patience, "how long a chec
 type scenario struct {
 	name                string
 	brokers, partitions int
-	play                func(t *testing.T, c *cluster, round int, changes []change)
+	play                func(t *testing.T, c *cluster, round int, changes []Change)
 }
 
 func TestResultsEqualDuckDB(t *testing.T) {
@@ -49,7 +48,7 @@ func TestResultsEqualDuckDB(t *testing.T) {
 }
 
 // live creates the queries while the tables are empty.
-func live(t *testing.T, c *cluster, round int, changes []change) {
+func live(t *testing.T, c *cluster, round int, changes []Change) {
 	if round == 0 {
 		c.apply(t, "queries")
 	}
@@ -57,7 +56,7 @@ func live(t *testing.T, c *cluster, round int, changes []change) {
 }
 
 // backlog creates the queries after the first round.
-func backlog(t *testing.T, c *cluster, round int, changes []change) {
+func backlog(t *testing.T, c *cluster, round int, changes []Change) {
 	c.write(t, changes)
 	if round == 0 {
 		c.apply(t, "queries")
@@ -65,7 +64,7 @@ func backlog(t *testing.T, c *cluster, round int, changes []change) {
 }
 
 // kills ends a broker just after a write, while the queries process it, and writes the rest while the broker is down.
-func kills(t *testing.T, c *cluster, round int, changes []change) {
+func kills(t *testing.T, c *cluster, round int, changes []Change) {
 	victim, half := round%len(c.Brokers), len(changes)/2
 	live(t, c, round, changes[:half])
 	c.Kill(t, victim)

@@ -1,6 +1,7 @@
-"""Writes rounds of changes, each with the results that follow it: workload.py DIRECTORY SCALE SEED ROUNDS
+"""Writes rounds of changes, each with the results that follow it: workload.py DIRECTORY SCALE SEED ROUNDS FIRST
 
-DIRECTORY/N.changes has one JSON object for each change, and DIRECTORY/N.results one for each query.
+DIRECTORY/N.changes has one JSON object for each change, and DIRECTORY/N.results one for each query. The rounds
+before FIRST have no results.
 """
 
 import json
@@ -11,7 +12,7 @@ from pathlib import Path
 import duckdb
 from changes import PRIMARY_KEYS, Stream
 
-directory, scale, seed, rounds = sys.argv[1:]
+directory, scale, seed, rounds, first = sys.argv[1:]
 generator = Path(sys.executable).with_name("tpchgen-cli")
 subprocess.run([generator, "parquet", "--quiet", "--scale-factor", scale, "--output-dir", directory], check=True)
 
@@ -46,6 +47,8 @@ for n in range(int(rounds)):
 
     # The tables follow from the file that the brokers get.
     db.execute("INSERT INTO changes FROM read_ndjson(?, columns = ?)", [str(path), column_types("changes")])
+    if n < int(first):
+        continue
     for table in PRIMARY_KEYS:
         db.execute(f"TRUNCATE {table}")
         db.execute(

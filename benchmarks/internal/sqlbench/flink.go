@@ -1,4 +1,4 @@
-package main
+package sqlbench
 
 import (
 	"context"
@@ -17,21 +17,21 @@ import (
 )
 
 var (
-	//go:embed flink/pom.xml
+	//go:embed pom.xml
 	flinkPOM []byte
-	//go:embed flink/Query.java
+	//go:embed Query.java
 	flinkSource []byte
-	//go:embed flink/queries.sql
-	flinkSQL string
 )
 
-// flinkJVM selects the throughput collector and bounds the heap, whose default is a quarter of the host's memory.
-func flinkJVM(query string) []string {
-	heap := "-Xmx2g"
-	if slices.Contains([]string{"q4", "q9", "q18", "q19", "q20"}, query) { // they keep bids until the run ends
-		heap = "-Xmx6g"
-	}
-	return []string{heap, "-XX:+UseParallelGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"}
+// FlinkQuery describes a query for Flink.
+type FlinkQuery struct {
+	// SQL has the statements for the sources and for a view with the query's name. A source has the options {kafka}.
+	SQL string
+	// PrimaryKey has the columns that identify a row of the result. It is empty if rows are only appended.
+	PrimaryKey string
+	Inputs     []string
+	Tables     bool     // the inputs are compacted
+	JVM        []string // further options; the default heap is a quarter of the host's memory
 }
 
 var flinkSettings = []string{
@@ -55,7 +55,7 @@ func startFlinkSide(ctx context.Context, b *benchmark) (*flinkSide, error) {
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := thirdparty.StartKafka(ctx, b.load.dir, b.tools, 1)
+	nodes, err := thirdparty.StartKafka(ctx, b.dir, b.tools, 1)
 	if err != nil {
 		return nil, err
 	}
@@ -69,23 +69,14 @@ func (s *flinkSide) stop() error {
 }
 
 func (s *flinkSide) measure(ctx context.Context, query, dir string) (_ sample, err error) {
-	inputs, err := inputsOf(query)
-	if err != nil {
+	q := s.Flink(query)
+	defer func() { err = errors.Join(err, s.deleteTopics(context.WithoutCancel(ctx), append(q.Inputs, query))) }()
+	if err := errors.Join(s.createTopics(ctx, q.Tables, q.Inputs...), s.createTopics(ctx, q.PrimaryKey != "", query)); err != nil {
 		return sample{}, err
 	}
-	topics := append(inputs, query)
-	defer func() { err = errors.Join(err, s.deleteTopics(context.WithoutCancel(ctx), topics)) }()
-	if err := s.createTopics(ctx, topics); err != nil {
-		return sample{}, err
-	}
-	f, err := newFeed(s.load, []string{s.kafka.Address}, s.partitions)
-	if err != nil {
-		return sample{}, err
-	}
-	defer f.client.Close()
-	flink, err := thirdparty.Spawn(ctx, filepath.Join(dir, "flink"), "java", slices.Concat(flinkJVM(query), []string{
-		"-Djava.io.tmpdir=" + dir, "-cp", s.classpath, "Query", flinkSQL, query, primaryKeys[query],
-		s.kafka.Address, s.load.eventFile(),
+	flink, err := thirdparty.Spawn(ctx, filepath.Join(dir, "flink"), "java", slices.Concat(q.JVM, []string{
+		"-XX:+UseParallelGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Djava.io.tmpdir=" + dir,
+		"-cp", s.classpath, "Query", q.SQL, query, q.PrimaryKey, s.kafka.Address,
 		fmt.Sprint("parallelism.default=", min(runtime.NumCPU(), s.partitions)),
 		fmt.Sprintf("execution.checkpointing.interval=%dms", s.checkpoint.Milliseconds()),
 		"execution.checkpointing.dir=file://" + filepath.Join(dir, "checkpoints"),
@@ -94,8 +85,8 @@ func (s *flinkSide) measure(ctx context.Context, query, dir string) (_ sample, e
 		return sample{}, err
 	}
 	defer func() { err = errors.Join(err, flink.Stop()) }()
-	return s.run(ctx, job{
-		query: query, feed: f, broker: s.kafka.Address, pids: []int{s.kafka.Pid(), flink.Pid()},
+	return s.run(ctx, &Job{
+		Query: query, Broker: s.kafka.Address, pids: []int{s.kafka.Pid(), flink.Pid()},
 		caughtUp: func(ctx context.Context, written int) (bool, error) {
 			if err := flink.Check(); err != nil {
 				return false, errors.Join(errUnfinished, err)
@@ -127,13 +118,12 @@ func (s *flinkSide) committed(ctx context.Context, group string) (records int, e
 	return records, nil
 }
 
-func (s *flinkSide) createTopics(ctx context.Context, names []string) error {
-	req := kmsg.NewPtrCreateTopicsRequest()
+func (s *flinkSide) createTopics(ctx context.Context, compacted bool, names ...string) error {
+	req, policy := kmsg.NewPtrCreateTopicsRequest(), "delete"
+	if compacted {
+		policy = "compact"
+	}
 	for _, name := range names {
-		policy := "delete"
-		if updates(name) {
-			policy = "compact"
-		}
 		req.Topics = append(req.Topics, kmsg.CreateTopicsRequestTopic{
 			Topic: name, NumPartitions: int32(s.partitions), ReplicationFactor: 1,
 			Configs: []kmsg.CreateTopicsRequestTopicConfig{

@@ -1,4 +1,19 @@
--- The queries in Flink SQL, with the results of the manifests. Query.java adds the sources, the sink and the functions.
+-- The queries in Flink SQL, with the results of the manifests. Query.java adds the sink and the functions.
+
+CREATE TABLE persons (
+    id BIGINT, name STRING, email_address STRING, credit_card STRING, city STRING, state STRING,
+    date_time BIGINT, extra STRING, ts TIMESTAMP(3) METADATA FROM 'timestamp', WATERMARK FOR ts AS ts - INTERVAL '4' SECOND)
+WITH ('connector' = 'kafka', 'topic' = 'persons', 'scan.startup.mode' = 'earliest-offset', {kafka});
+
+CREATE TABLE auctions (
+    id BIGINT, item_name STRING, description STRING, initial_bid BIGINT, reserve BIGINT, expires BIGINT, seller BIGINT, category BIGINT,
+    date_time BIGINT, extra STRING, ts TIMESTAMP(3) METADATA FROM 'timestamp', WATERMARK FOR ts AS ts - INTERVAL '4' SECOND)
+WITH ('connector' = 'kafka', 'topic' = 'auctions', 'scan.startup.mode' = 'earliest-offset', {kafka});
+
+CREATE TABLE bids (
+    auction BIGINT, bidder BIGINT, price BIGINT, channel STRING, url STRING,
+    date_time BIGINT, extra STRING, ts TIMESTAMP(3) METADATA FROM 'timestamp', WATERMARK FOR ts AS ts - INTERVAL '4' SECOND)
+WITH ('connector' = 'kafka', 'topic' = 'bids', 'scan.startup.mode' = 'earliest-offset', {kafka});
 
 CREATE VIEW q0 AS SELECT auction, bidder, price, date_time, extra FROM bids;
 

@@ -1,4 +1,4 @@
-package main
+package sqlbench
 
 import (
 	"fmt"
@@ -15,11 +15,11 @@ type row struct {
 
 // figures returns the columns after the number of rows. A missing figure is NaN. The rates omit the time of JIT compilers,
 // which a job that runs for days does not need.
-func (r row) figures(events int) []float64 {
+func (r row) figures() []float64 {
 	rate, mib := [2]float64{math.NaN(), math.NaN()}, [2]float64{math.NaN(), math.NaN()}
 	for i, s := range []*sample{r.wasmill, r.flink} {
 		if s != nil {
-			rate[i], mib[i] = float64(events)/(s.cpu-s.compiler).Seconds(), float64(s.peakBytes)/(1<<20)
+			rate[i], mib[i] = float64(s.Records)/(s.cpu-s.compiler).Seconds(), float64(s.peakBytes)/(1<<20)
 		}
 	}
 	return []float64{rate[0], rate[1], rate[0] / rate[1], mib[0], mib[1], mib[0] / mib[1]}
@@ -27,9 +27,9 @@ func (r row) figures(events int) []float64 {
 
 // table formats the rows and their geometric means in Markdown. The means omit a query that only Flink has failed, and
 // any other missing figure leaves its column without a mean.
-func table(rows []row, events int) string {
+func table(rows []row, unit string) string {
 	var out strings.Builder
-	out.WriteString("| Query | Rows | Wasmill, events/CPU-s | Flink and Kafka, events/CPU-s | Ratio " +
+	out.WriteString("| Query | Rows | Wasmill, " + unit + "/CPU-s | Flink and Kafka, " + unit + "/CPU-s | Ratio " +
 		"| Wasmill, peak MiB | Flink and Kafka, peak MiB | Ratio | JIT share |\n|---" + strings.Repeat("|--:", 8) + "|\n")
 	means := []float64{1, 1, 1, 1, 1, 1}
 	averaged := slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return r.wasmill != nil && r.flink == nil })
@@ -37,17 +37,17 @@ func table(rows []row, events int) string {
 		averaged = rows
 	}
 	for _, r := range averaged {
-		for i, figure := range r.figures(events) {
+		for i, figure := range r.figures() {
 			means[i] *= math.Pow(figure, 1/float64(len(averaged)))
 		}
 	}
 	for _, r := range rows {
-		figures, count, jit := r.figures(events), "-", "-"
+		figures, count, jit := r.figures(), "-", "-"
 		if r.wasmill != nil {
-			count = fmt.Sprint(r.wasmill.rows)
+			count = fmt.Sprint(r.wasmill.Rows)
 		}
 		if s := r.flink; s != nil {
-			count, jit = fmt.Sprint(s.rows), fmt.Sprintf("%.0f%%", 100*s.compiler.Seconds()/s.cpu.Seconds())
+			count, jit = fmt.Sprint(s.Rows), fmt.Sprintf("%.0f%%", 100*s.compiler.Seconds()/s.cpu.Seconds())
 		}
 		fmt.Fprintf(&out, "| %s | %s | %s | %s |\n", r.query, count, cells(figures), jit)
 	}

@@ -1,4 +1,4 @@
-package main
+package sqlbench
 
 import (
 	"context"
@@ -8,8 +8,8 @@ import (
 )
 
 func TestTable(t *testing.T) {
-	fast := &sample{cpu: time.Second, peakBytes: 1 << 20, rows: 7}
-	slow := &sample{cpu: 5 * time.Second, compiler: time.Second, peakBytes: 16 << 20, rows: 7}
+	fast := &sample{cpu: time.Second, peakBytes: 1 << 20, Work: Work{Records: 1000, Rows: 7}}
+	slow := &sample{cpu: 5 * time.Second, compiler: time.Second, peakBytes: 16 << 20, Work: Work{Records: 1000, Rows: 7}}
 	for want, rows := range map[string][]row{
 		"| q0 | 7 | 1000 | 250 | 4.00 | 1 | 16 | 0.06 | 20% |":         {{"q0", fast, slow}},
 		"| **Geometric mean** | | 1000 | 500 | 2.00 | 1 | 4 | 0.25 |":  {{"q0", fast, slow}, {"q1", fast, fast}},
@@ -17,7 +17,7 @@ func TestTable(t *testing.T) {
 		"| **Geometric mean** | | 1000 | 250 | 4.00 | 1 | 16 | 0.06 |": {{"q0", fast, slow}, {"q1", slow, nil}},
 		"| **Geometric mean** | | 500 | - | - | 4 | - | - |":           {{"q0", fast, nil}, {"q1", slow, nil}},
 	} {
-		if got := table(rows, 1000); !strings.Contains(got, want) {
+		if got := table(rows, "events"); !strings.Contains(got, want) {
 			t.Errorf("the table lacks %s:\n%s", want, got)
 		}
 	}

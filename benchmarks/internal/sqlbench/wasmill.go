@@ -1,25 +1,27 @@
-package main
+package sqlbench
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 
+	"github.com/wasmill/wasmill/benchmarks/internal/thirdparty"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/launch"
 )
 
-// wasmill is a cluster that runs queries.
-type wasmill struct {
+// Wasmill is a cluster that runs queries.
+type Wasmill struct {
 	launch.Cluster
 	partitions int
 }
 
-// startWasmill starts brokers and creates the input topics. They end with ctx at the latest.
-func startWasmill(ctx context.Context, o launch.Options, brokers, partitions int) (*wasmill, error) {
+// StartWasmill starts brokers and creates the input topics. They end with ctx at the latest.
+func StartWasmill(ctx context.Context, manifests fs.FS, o launch.Options, brokers, partitions int) (*Wasmill, error) {
 	if err := os.CopyFS(filepath.Join(o.DataDir, "manifests"), manifests); err != nil {
 		return nil, err
 	}
@@ -28,7 +30,7 @@ func startWasmill(ctx context.Context, o launch.Options, brokers, partitions int
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { _ = log.Close() }) // only the brokers write to it
-	w := &wasmill{partitions: partitions}
+	w := &Wasmill{partitions: partitions}
 	o.Log, o.Args = log, append([]string{"--log-level", "warn"}, o.Args...)
 	w.Options = o
 	if brokers > 1 { // a restarted broker needs its old addresses
@@ -44,23 +46,27 @@ func startWasmill(ctx context.Context, o launch.Options, brokers, partitions int
 	return w, w.apply(ctx, "topics.yaml")
 }
 
-func (w *wasmill) addresses() (list []string) {
+// Addresses returns those of the Kafka listeners.
+func (w *Wasmill) Addresses() (list []string) {
 	for _, b := range w.Brokers {
 		list = append(list, b.Kafka)
 	}
 	return list
 }
 
-// deploy applies the manifests of queries.
-func (w *wasmill) deploy(ctx context.Context, queries ...string) error {
+// ManifestOf returns the path of a query in Suite.Manifests.
+func ManifestOf(query string) string { return "queries/" + query + ".yaml" }
+
+// Deploy applies the manifests of queries.
+func (w *Wasmill) Deploy(ctx context.Context, queries ...string) error {
 	var files []string
 	for _, query := range queries {
-		files = append(files, manifestOf(query))
+		files = append(files, ManifestOf(query))
 	}
 	return w.apply(ctx, files...)
 }
 
-func (w *wasmill) apply(ctx context.Context, files ...string) error {
+func (w *Wasmill) apply(ctx context.Context, files ...string) error {
 	args := []string{"apply", "--server", w.Brokers[0].URL, "--no-trial", "--var", fmt.Sprint("partitions=", w.partitions)}
 	for _, file := range files {
 		args = append(args, "-f", filepath.Join(w.Options.DataDir, "manifests", file))
@@ -73,7 +79,7 @@ func (w *wasmill) apply(ctx context.Context, files ...string) error {
 
 // caughtUp reports whether all derivations have processed their inputs. It fails if one has paused or lost a record.
 // The manifests keep the default for late records, so those count as discarded.
-func (w *wasmill) caughtUp(ctx context.Context) (bool, error) {
+func (w *Wasmill) caughtUp(ctx context.Context) (bool, error) {
 	list, err := w.Brokers[0].Client.Derivations(ctx)
 	if err != nil {
 		return false, err
@@ -91,9 +97,9 @@ func (w *wasmill) caughtUp(ctx context.Context) (bool, error) {
 	return all, nil
 }
 
-// settled is caughtUp for chains of up to three derivations. A response can show a derivation as it was just before its
+// Settled is caughtUp for chains of up to three derivations. A response can show a derivation as it was just before its
 // predecessor wrote the last results, so each response proves only one more step.
-func (w *wasmill) settled(ctx context.Context) (bool, error) {
+func (w *Wasmill) Settled(ctx context.Context) (bool, error) {
 	for range 3 {
 		if ok, err := w.caughtUp(ctx); !ok || err != nil {
 			return false, err
@@ -114,4 +120,31 @@ func lossOf(d client.Derivation) error {
 		return fmt.Errorf("%s has %d late records", d.Name, a.Join.Late)
 	}
 	return nil
+}
+
+// measureWasmill runs a query on a new broker.
+func (b *benchmark) measureWasmill(ctx context.Context, query, dir string) (_ sample, err error) {
+	j := &Job{Query: query, OnWasmill: true}
+	var flags []string
+	if b.profiles != "" {
+		if j.pprof, err = thirdparty.FreeAddress(); err != nil {
+			return sample{}, err
+		}
+		flags = []string{"--pprof", j.pprof}
+	}
+	w, err := StartWasmill(ctx, b.Manifests(), launch.Options{Binary: b.binary, DataDir: dir, Args: flags}, 1, b.partitions)
+	if err != nil {
+		return sample{}, err
+	}
+	defer func() { err = errors.Join(err, w.StopAll()) }()
+	if err := w.Deploy(ctx, query); err != nil {
+		return sample{}, err
+	}
+	j.Broker, j.pids = w.Brokers[0].Kafka, []int{w.Brokers[0].Pid()}
+	j.caughtUp = func(ctx context.Context, _ int) (bool, error) { return w.Settled(ctx) }
+	s, err := b.run(ctx, j)
+	if err == nil {
+		_, err = w.caughtUp(ctx) // the last windows may have lost results
+	}
+	return s, err
 }
