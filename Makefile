@@ -308,7 +308,7 @@ ci-full: ## the merge check, then race tests, outside toolchains and programs, k
 # (broken variants and release archives) or process much data, and interop-test the tests with nginx.
 CI_LOOPS  := ^Test(Kill|Pause)Loop
 CI_BUILDS := ^Test(AcknowledgementBeforeQuorum|Archive|BackupWithoutHoldIsTorn|EarlySinkPositionIsCaught|HalfCommitIsCaught|Image|JoinWithoutAlignmentIsCaught|LateMarkerIsCaught|LinkWithoutExpectedOffsetIsCaught|LostStateIsFound|RecoverySafetyChecks|SetupsFindRevertedFixes|StateOnABacklogIsBoundedAtAnySpeed)$$
-CI_LARGE  := ^Test(JoinStateIsBoundedOnABacklog|RandomChangesInACluster|RebuildContinuesAtAnotherBroker|RebuildOfDependentsInACluster|RebuildOfDependentsSurvivesAKillInEachPhase|RebuildOfEventsInACluster|RebuildOfEventsSurvivesAKillInEachPhase|RebuildSurvivesAKillInEachPhase|RowDoesNotLoadALargeTable|SchemaWorkStaysWithinTheMemoryLimit|SplitGetsAllResultsOfManyWindows)$$
+CI_LARGE  := ^Test(JoinStateIsBoundedOnABacklog|OneChangeAffectsManyRows|RandomChangesInACluster|RebuildContinuesAtAnotherBroker|RebuildOfDependentsInACluster|RebuildOfDependentsSurvivesAKillInEachPhase|RebuildOfEventsInACluster|RebuildOfEventsSurvivesAKillInEachPhase|RebuildSurvivesAKillInEachPhase|RowDoesNotLoadALargeTable|SchemaWorkStaysWithinTheMemoryLimit|SplitGetsAllResultsOfManyWindows)$$
 
 # The race detector slows tests about fourfold, so CI uses it only for the short tests of CI_RACED and for whole
 # brokers in a cluster. CONTRIBUTING.md lists the checks for a release.
