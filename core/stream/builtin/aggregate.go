@@ -29,6 +29,7 @@ func aggregate(t *Traits, s settings) {
 		delete(s, "keep_from")
 	}
 	t.Sequential, t.SetsRows = s["gap"] != nil || s["sliding"] != nil || s["emit"] == "final" || s["threshold"] != nil, s.has("rows")
+	t.Indivisible = s["gap"] != nil || s["threshold"] != nil
 	t.emitsState(s)
 	if !s.byKey() {
 		t.GroupBy = s.text("by") // empty for a reference to a secret

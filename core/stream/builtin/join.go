@@ -8,7 +8,7 @@ const joinHotKey = 5
 func join(t *Traits, s settings) {
 	t.Role, t.UsesWholeValue, t.PauseCode = Joins|Reshapes|MayRoute, true, joinHotKey
 	t.Span = 2*Milliseconds(s.text("within")) + Milliseconds(s.text("before")) + Milliseconds(s.text("after"))
-	t.TimeRule = s.valuesOf("within", "before", "after")
+	t.TimeRule, t.Indivisible = s.valuesOf("within", "before", "after"), s.has("type") && s.text("type") != "inner"
 	t.Undescribed = !s.hasOnly(
 		"type", "within", "before", "after", "grace", "max_lag", "unique", "late", "late_topic", "max_matches", "on_missing", "on_invalid")
 	t.emitsState(s)

@@ -91,6 +91,7 @@ type Traits struct {
 	TimeZone       string // the zone whose rules it needs
 	FinalResults   bool   // it emits nothing before a window closes
 	Sequential     bool   // its results depend on neighboring records or on the end of a window, so it cannot read rows
+	Indivisible    bool   // other records decide which result a record is in, so one version cannot continue the results of another
 	SetsRows       bool   // its configuration has the setting by which the broker says that it gets rows
 	SmallResults   bool   // a result holds no part of a record but its numbers
 	SetsTimestamps bool   // the timestamps of the outputs are unrelated to those of the input

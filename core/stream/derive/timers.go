@@ -19,8 +19,9 @@ type TimedStage struct {
 	Grace int64 // ms
 
 	// periods is equal in two stages that divide the same timestamps in the same way.
-	periods string
-	waits   bool // it is a window or a join, and no module of the user
+	periods     string
+	waits       bool // it is a window or a join, and no module of the user
+	indivisible bool // see builtin.Traits
 }
 
 // TimersOf describes a version of a derivation.
@@ -44,7 +45,7 @@ func TimersOf(ctx context.Context, loader *transform.Loader, image *metadata.Ima
 		if traits.FinalResults || traits.Is(builtin.Joins) || stateful && traits.Is(builtin.Unknown) {
 			all = append(all, TimedStage{
 				Clock: clocks, Grace: builtin.Milliseconds(cmp.Or(traits.Grace, s.DefaultGrace)), waits: traits.Waits(),
-				periods: traits.Plugin + traits.TimeRule + timestamps,
+				periods: traits.Plugin + traits.TimeRule + timestamps, indivisible: traits.Indivisible,
 			})
 		}
 		if stateful {
@@ -57,6 +58,11 @@ func TimersOf(ctx context.Context, loader *transform.Loader, image *metadata.Ima
 // Wait reports whether a stage is a window or a join.
 func (t Timers) Wait() bool {
 	return slices.ContainsFunc(t, func(s TimedStage) bool { return s.waits })
+}
+
+// Indivisible reports whether a stage has that trait.
+func (t Timers) Indivisible() bool {
+	return slices.ContainsFunc(t, func(s TimedStage) bool { return s.indivisible })
 }
 
 // Match reports whether one version can continue the windows and joins of another.

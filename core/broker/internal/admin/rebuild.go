@@ -161,6 +161,11 @@ func (svc *Derivations) follows(ctx context.Context, rebuilt *metadata.Image, ol
 	}
 	all := standIns(rebuilt, old.Name)
 	events := slices.IndexFunc(all, func(s metadata.StandIn) bool { return s.Events })
+	if events >= 0 && (was.Indivisible() || now.Indivisible()) {
+		return false, errcode.New(errcode.InvalidRequest, "derivation %s cannot be rebuilt, because it has sessions, a threshold or an "+
+			"outer join, so a record could be in two results in topic %s, or in none; change its stages without a rebuild, or create a "+
+			"derivation with a new output topic", old.Name, all[events].Topic)
+	}
 	if events >= 0 && !now.Match(was) {
 		return false, errcode.New(errcode.InvalidRequest, "derivation %s cannot be rebuilt, because the new stages have other windows, "+
 			"intervals or timestamps, so the events in topic %s would overlap or leave a gap; create a derivation with a new output topic",
