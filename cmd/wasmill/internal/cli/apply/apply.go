@@ -137,7 +137,7 @@ func (a commands) apply(ctx context.Context, f *applyFlags, in *input, e *plan.E
 	in.problems = append(in.problems, p.Conflicts...)
 	if !f.noTrial && (len(trial.Subjects(p)) > 0 || len(p.Changes) > 0 && len(in.tests) > 0) {
 		err := trial.WithBroker(ctx, a.Env, func(broker *resource.Cluster) error {
-			results, err := in.try(ctx, &trial.Trial{Plan: p, Broker: broker, Warn: warn})
+			results, err := in.try(ctx, &trial.Trial{Plan: p, Broker: broker, Warn: warn, Rebuilds: f.rebuild})
 			if err != nil {
 				return err
 			}

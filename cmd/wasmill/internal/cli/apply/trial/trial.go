@@ -42,6 +42,8 @@ type Trial struct {
 	Warn   func(text string)
 	// Tested means that tests will run, so topics need all their partitions.
 	Tested bool
+	// Rebuilds means that a changed derivation does not continue the state of its previous form.
+	Rebuilds bool
 
 	stored   map[resource.Ref]bool // false for a resource that was refused or skipped
 	produced map[string]bool       // topics with input; even a dropped record moves the turn of records without a key
@@ -92,7 +94,8 @@ func (t *Trial) Validate(ctx context.Context) (problems manifest.Problems, err e
 // store puts a resource on the broker. If the broker checks a change against the previous form, that goes first.
 func (t *Trial) store(ctx context.Context, n *plan.Node) error {
 	var previous resource.Resource
-	if old, ok := n.Live.(resource.Predecessor); ok && old.Restricts() && (n.Changes || n.Kind == resource.KindSchema) {
+	rebuilt := t.Rebuilds && n.Kind == resource.KindDerivation
+	if old, ok := n.Live.(resource.Predecessor); ok && old.Restricts() && !rebuilt && (n.Changes || n.Kind == resource.KindSchema) {
 		// A live resource that is faulty, or that needs resources which are gone, must remain replaceable.
 		err := n.Live.Put(ctx, t.Broker, nil)
 		if _, _, refused := resource.Refusal(err); err == nil {
