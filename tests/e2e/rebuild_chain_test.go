@@ -98,6 +98,7 @@ func TestRebuildRecomputesDependents(t *testing.T) {
 	f.clickUntilRebuilt()
 	f.checkSums(1)
 
+	f.run(1, "rebuild derivation sums-by-key instead", "derive", "replay", "sums-by-key", "--from", "earliest")
 	f.run(0, "Also rebuilt derivation some", "derive", "rebuild", "sums-by-page") // the old events of both topics are superseded
 	f.checkSums(1)
 

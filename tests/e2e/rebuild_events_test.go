@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -67,7 +69,7 @@ func eventStages(derivation string, edition int) []client.Stage {
 	case "per-page":
 		return waiting("aggregate", `"size":"5s","by":"value.page"`)
 	case "pairs":
-		return waiting("join", `"type":"left","within":"1s"`)
+		return waiting("join", `"within":"1s"`)
 	}
 	return []client.Stage{mark}
 }
@@ -166,7 +168,9 @@ func (f *eventFlow) check(edition int, outputs ...string) {
 			case "per-page":
 				want[fmt.Sprint(n%clickPages, "@", n-n%perWindow)]++
 			case "pairs":
-				want[fmt.Sprint(n, n%3 == 0)]++
+				if n%3 == 0 {
+					want[fmt.Sprint(n, true)]++
+				}
 			default:
 				want[strconv.Itoa(n)]++
 			}
@@ -246,6 +250,50 @@ func TestRebuildAfterAChangeOfTheGracePeriod(t *testing.T) {
 		}
 		f.check(edition, outputs...)
 	}
+}
+
+// In each case, a record that one version has put into a written result can belong to an open result of the other.
+func TestRebuildRefusesEventsThatCannotBeDivided(t *testing.T) {
+	t.Parallel()
+	f := newEventFlow(t, harness.Start(t, harness.Options{}), 1)
+	for name, stage := range map[string]client.Stage{
+		"sessions": {Module: "aggregate", Config: []byte(`{"gap":"3s"}`)},
+		"alerts":   {Module: "aggregate", Config: []byte(`{"sliding":"3s","threshold":2}`)},
+		"pairs":    {Module: "join", Config: []byte(`{"type":"left","within":"1s"}`)},
+	} {
+		topic(t, f.c, name, 1)
+		f.put(name, []client.Stage{stage})
+		f.run(1, "a record could be in two results in topic "+name, "derive", "rebuild", name)
+	}
+}
+
+// The old version has written an event for each record that the new one refuses.
+func TestTheDeadLettersOfARebuildRepeatNoEventUnasked(t *testing.T) {
+	t.Parallel()
+	f := newEventFlow(t, harness.Start(t, harness.Options{}), 1, "copies")
+	topic(t, f.c, "letters", 1)
+	f.check(0, "copies")
+	stage := `validate,on_error=dead_letter,dead_letter_topic=letters,config={"schema":{"properties":{"n":{"minimum":%d}}}}`
+	f.run(0, "", "derive", "rebuild", "copies", "--stage", fmt.Sprintf(stage, 3))
+	if letters := rows(t, f.c, "letters", 0); len(letters) != 3 {
+		t.Fatalf("the letters are %+v", letters)
+	}
+	f.run(0, "", "derive", "create", "copies", "--topic", "clicks", "--output", "copies", "--stage", fmt.Sprintf(stage, 0))
+	f.run(1, "--again", "dead-letter", "replay", "letters", "--to", "copies")
+	f.results("copies", f.clicks)
+}
+
+func TestApplyRebuildsATotalWithOtherGroups(t *testing.T) {
+	t.Parallel()
+	f := newEventFlow(t, harness.Start(t, harness.Options{}), 1)
+	f.derive("counts", "clicks", "compact", client.Stage{Module: "aggregate", Config: []byte(`{"by":"value.n"}`)})
+	file := filepath.Join(t.TempDir(), "flow.yaml")
+	text := "derivations: [{name: counts, topic: clicks, output: counts, stages: [{module: aggregate, config: {by: value.page}}]}]"
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	f.run(0, "1 updated", "apply", "-f", file, "--rebuild")
+	f.run(0, fmt.Sprintf(`"count":%d`, f.clicks/clickPages), "table", "row", "counts", "3")
 }
 
 func TestRebuildOfEventsSurvivesAKillInEachPhase(t *testing.T) {

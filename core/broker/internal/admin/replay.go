@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -28,7 +29,7 @@ func (svc *Derivations) checkReplay(ctx context.Context, name string, change api
 		return nil // it has no results yet
 	}
 	if !change.AllowDataLoss && !svc.isCleared(ctx, d) {
-		if err := svc.checkReplayedState(ctx, image, d, start); err != nil {
+		if err := cmp.Or(checkSuperseded(image, d), svc.checkReplayedState(ctx, image, d, start)); err != nil {
 			return err
 		}
 	}
@@ -37,6 +38,18 @@ func (svc *Derivations) checkReplay(ctx context.Context, name string, change api
 		return nil
 	}
 	return svc.checkDownstream(ctx, flow.Derivation.Named(name))
+}
+
+// checkSuperseded refuses to replace results by those of the events that a rebuild has left in a source.
+func checkSuperseded(image *metadata.Image, d *metadata.Derivation) error {
+	set := rebuildSet{image: image}
+	for _, source := range d.Sources() {
+		if writer := set.recomputer(source); writer != "" && set.needsPast(d.Name, map[string]bool{}) {
+			return errcode.New(errcode.InvalidRequest, "topic %s has the events from before the rebuild of derivation %s, which the replay "+
+				"would use; rebuild derivation %s instead, or accept those with allow_data_loss (--allow-data-loss)", source, writer, d.Name)
+		}
+	}
+	return nil
 }
 
 // isCleared reports whether a user has paused a derivation and given up its results, by purging its output.

@@ -52,6 +52,9 @@ type comparison struct {
 	lettersOf string
 	// recomputed means that the stand-in has letters for recomputed events, whose offsets are not those of the source.
 	recomputed bool
+	// formerRun is the id of the old version if it may have written an event for a record that now has a letter. The letters
+	// get that resume.HeaderRun, so that a replay does not repeat the event unasked.
+	formerRun []byte
 	// keepsOthers keeps the stored rows of which the stand-in has no record, because they may belong to other writers.
 	keepsOthers bool
 	// spared means that changes has kept a row only because a producer may have written it.
@@ -218,6 +221,13 @@ func (c *comparison) newLetters(g group) group {
 	known := len(g) - len(letters)
 	if known >= len(letters) || known > 0 && !c.recomputed {
 		return nil
+	}
+	for _, e := range letters {
+		for i, h := range e.Headers {
+			if c.formerRun != nil && string(h.Key) == resume.HeaderRun {
+				e.Headers[i].Value = c.formerRun
+			}
+		}
 	}
 	return letters[known:]
 }

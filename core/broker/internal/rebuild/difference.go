@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
@@ -54,6 +55,9 @@ func (r *run) newDifference(b *metadata.Rebuild, s metadata.StandIn) (*differenc
 	d.rows = newComparison(store)
 	if s.Letters {
 		d.rows.lettersOf, d.rows.recomputed = r.name, of.Backfill != nil
+		if old := image.Derivation(r.name); old != nil && slices.ContainsFunc(of.StandIns, func(s metadata.StandIn) bool { return s.Events }) {
+			d.rows.formerRun = strconv.AppendUint(nil, old.ID, 10)
+		}
 	}
 	wrote := slices.ContainsFunc(flows.Of(image).From(flow.Derivation.Named(r.name)), func(e flow.Edge) bool {
 		return e.To.Name == s.Topic && !e.Possible
