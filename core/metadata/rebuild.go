@@ -337,7 +337,7 @@ func (i *Image) finishRebuild(old *Derivation, ends map[string][]int64, at time.
 	i.beginBackfills(old.Rebuild.Copy, ends)
 	i.removeDerivation(old)
 	d := *old.Rebuild.Copy
-	d.Superseded = !old.Rebuild.Mixed && slices.ContainsFunc(d.StandIns, func(s StandIn) bool { return s.Events })
+	d.Superseded = !old.Rebuild.Mixed && d.RecomputesEvents()
 	d.Topic, d.StandIns, d.Follows, d.Backfill = old.Topic, nil, false, nil
 	d.StartFrom, d.FirstID, d.UpdatedAt = old.Rebuild.StartFrom, cmp.Or(old.FirstID, old.ID), at
 	d.Paused, d.Held, d.HeldTail = d.Paused || old.Paused && old.Halted == "", old.Held, old.HeldTail

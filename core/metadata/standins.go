@@ -21,6 +21,11 @@ func (s StandIn) HasRows() bool { return !s.Letters && !s.Events }
 // IsCopy reports whether d is the copy of a rebuild, or one of its steps.
 func (d *Derivation) IsCopy() bool { return len(d.StandIns) > 0 }
 
+// RecomputesEvents reports whether d is a copy that has a stand-in for events.
+func (d *Derivation) RecomputesEvents() bool {
+	return slices.ContainsFunc(d.StandIns, func(s StandIn) bool { return s.Events })
+}
+
 // StandInFor returns the name of the stand-in that a copy has for a topic, or "".
 func (d *Derivation) StandInFor(topic string) string {
 	for _, s := range d.StandIns {

@@ -22,7 +22,7 @@ type Timing struct {
 	Known bool
 	// OnlyTimers means that records have no outputs.
 	OnlyTimers bool
-	// Delay is the grace period of a window or a join, in milliseconds. The state keeps track of it even without a promise.
+	// Delay is the grace period of a window, in milliseconds. The state keeps track of it even without a promise.
 	Delay int64
 }
 

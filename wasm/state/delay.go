@@ -45,7 +45,7 @@ func (s *Stage) latestDelay() int64 {
 	return s.delay
 }
 
-// Closed returns the time up to which windows and intervals have closed, or 0. A raised delay opens none again.
+// Closed returns the time up to which windows have closed, or 0. A raised delay opens none again.
 func (s *Stage) Closed() int64 {
 	return max(max(s.time, 0)-s.latestDelay(), s.Counters.Total(closedUntil))
 }

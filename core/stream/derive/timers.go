@@ -15,8 +15,9 @@ type Timers []TimedStage
 
 // TimedStage is a stage of Timers.
 type TimedStage struct {
-	Clock int   // the index in Stand.Clocks
-	Grace int64 // ms
+	Clock   int   // the index in Stand.Clocks
+	Grace   int64 // ms
+	Windows bool  // it closes windows, so its state notes the grace period, and Clock.Closed is valid
 
 	// periods is equal in two stages that divide the same timestamps in the same way.
 	periods     string
@@ -45,7 +46,7 @@ func TimersOf(ctx context.Context, loader *transform.Loader, image *metadata.Ima
 		if traits.FinalResults || traits.Is(builtin.Joins) || stateful && traits.Is(builtin.Unknown) {
 			all = append(all, TimedStage{
 				Clock: clocks, Grace: builtin.Milliseconds(cmp.Or(traits.Grace, s.DefaultGrace)), waits: traits.Waits(),
-				periods: traits.Plugin + traits.TimeRule + timestamps, indivisible: traits.Indivisible,
+				Windows: traits.FinalResults, periods: traits.Plugin + traits.TimeRule + timestamps, indivisible: traits.Indivisible,
 			})
 		}
 		if stateful {

@@ -342,7 +342,7 @@ func (l *Loader) configureStages(ctx context.Context, spec Spec, all steps, stag
 		if spec.PassesTime && !spec.Rows {
 			stages[i].Timing = all[i].timing()
 		}
-		if !spec.Rows && all[i].Waits() {
+		if !spec.Rows && all[i].FinalResults {
 			stages[i].Timing.Delay = all[i].grace()
 		}
 	}

@@ -160,6 +160,9 @@ func (v version) closed(stage, number int) int64 {
 	if clock.Time <= 0 {
 		return math.MinInt64
 	}
+	if !s.Windows {
+		return clock.Time - s.Grace
+	}
 	return max(clock.Time-s.Grace, clock.Closed) // the state learns of a lowered grace period only with the next record
 }
 

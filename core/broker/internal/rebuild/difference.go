@@ -55,7 +55,7 @@ func (r *run) newDifference(b *metadata.Rebuild, s metadata.StandIn) (*differenc
 	d.rows = newComparison(store)
 	if s.Letters {
 		d.rows.lettersOf, d.rows.recomputed = r.name, of.Backfill != nil
-		if old := image.Derivation(r.name); old != nil && slices.ContainsFunc(of.StandIns, func(s metadata.StandIn) bool { return s.Events }) {
+		if old := image.Derivation(r.name); old != nil && of.RecomputesEvents() {
 			d.rows.formerRun = strconv.AppendUint(nil, old.ID, 10)
 		}
 	}
