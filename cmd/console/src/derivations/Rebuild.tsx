@@ -11,12 +11,13 @@ interface Props {
 /** The phase of a rebuild in progress, and how far it has read. */
 export function RebuildProgress({ derivation: { name, rebuild } }: Props) {
   if (!rebuild) return null;
-  const total = rebuild.processed + rebuild.lag;
+  const processed = Number(rebuild.processed);
+  const total = processed + Number(rebuild.lag);
   return (
     <div className="small muted">
-      <progress aria-label={`Rebuild of ${name}`} value={rebuild.processed} max={total || 1} />
+      <progress aria-label={`Rebuild of ${name}`} value={processed} max={total || 1} />
       <div>
-        Rebuild: {rebuild.paused ? "paused" : rebuild.phase}, {formatInt(rebuild.processed)} of {formatInt(total)}
+        Rebuild: {rebuild.paused ? "paused" : rebuild.phase}, {formatInt(processed)} of {formatInt(total)}
       </div>
     </div>
   );

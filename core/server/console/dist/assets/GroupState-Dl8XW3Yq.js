@@ -1,1 +1,0 @@
-import{g as e,wt as t}from"./index-CeQKx-DB.js";var n=t(),r={empty:`neutral`,rebalancing:`warning`,stable:`success`};function i({state:t}){return n.jsx(e,{tone:r[t],children:t})}export{i as t};

@@ -1,1 +1,0 @@
-import{at as e,wt as n}from"./index-CeQKx-DB.js";import{t}from"./TopicInput-CuCUfadt.js";var r=n();function i(n){let{data:i}=e(`/subjects`,{refresh:!1});return r.jsx(t,{...n,spellCheck:!1,names:i??[]})}export{i as t};

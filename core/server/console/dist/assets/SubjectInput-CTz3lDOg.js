@@ -1,0 +1,1 @@
+import{at as e,wt as n}from"./index-DFXy7PKT.js";import{t}from"./TopicInput-BCsIHUU8.js";var r=n();function i(n){let{data:i}=e(`/subjects`,{refresh:!1});return r.jsx(t,{...n,spellCheck:!1,names:i??[]})}export{i as t};

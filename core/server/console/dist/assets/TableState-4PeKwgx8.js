@@ -1,1 +1,0 @@
-import{g as e,wt as t}from"./index-CeQKx-DB.js";var n=t(),r={ready:[`Ready`,`success`],loading:[`Loading`,`warning`],stale:[`Stale`,`warning`],over_quota:[`Over quota`,`danger`],failed:[`Failed`,`danger`]};function i({table:t}){let[i,a]=r[t.state]??[`Unknown`,`warning`];return n.jsx(e,{tone:a,title:t.error,children:i})}export{i as t};

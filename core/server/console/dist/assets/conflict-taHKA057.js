@@ -1,0 +1,1 @@
+import{mt as e,vt as t}from"./index-DFXy7PKT.js";function n(n,r,i){if(e([r])===e([i]))return;let a=`${n} has been changed or deleted since this dialog was opened. Close it, and check the current state.`;throw new t(`VERSION_CONFLICT`,a,412,!1)}export{n as t};
