@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/stream/derive/internal/commit"
@@ -182,7 +181,7 @@ func ledElsewhere(err error) bool {
 // awaitsTable reports whether an attempt has ended only because a lookup table is loading or catching up.
 func awaitsTable(err error) bool {
 	state := errcode.From(err).Fields["state"]
-	return errcode.Is(err, errcode.TableUnavailable) && (state == string(api.TableLoading) || state == string(api.TableReady))
+	return errcode.Is(err, errcode.TableUnavailable) && (state == "loading" || state == "ready")
 }
 
 func (t *task) attempt(ctx context.Context) error {
