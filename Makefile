@@ -119,7 +119,7 @@ iceberg-tools: seaweedfs
 	tests/iceberg/install.sh $(TOOLS)/iceberg-test
 
 tpch-tools:
-	tests/tpch/install.sh $(TOOLS)/tpch
+	benchmarks/tpch/install.sh $(TOOLS)/tpch
 
 nexmark-tools:
 	benchmarks/nexmark/install.sh $(TOOLS)/nexmark
@@ -186,7 +186,7 @@ nexmark-test: test-binary nexmark-tools ## compare the results of the Nexmark qu
 	$(WITH_BINARY) WASMILL_TEST_NEXMARK_TOOLS=$(TOOLS)/nexmark $(GOTEST) -count=1 -timeout 40m $(TESTFLAGS) ./benchmarks/nexmark
 
 tpch-test: test-binary tpch-tools ## compare the results of the TPC-H queries with DuckDB's while the tables change; needs Python
-	$(WITH_BINARY) WASMILL_TEST_TPCH_TOOLS=$(TOOLS)/tpch $(GOTEST) -count=1 -timeout 40m ./tests/tpch $(TESTFLAGS)
+	$(WITH_BINARY) WASMILL_TEST_TPCH_TOOLS=$(TOOLS)/tpch $(GOTEST) -count=1 -timeout 40m ./benchmarks/tpch $(TESTFLAGS)
 
 race: ## every test under the race detector, three times over, in a random order
 	for round in 1 2 3; do $(RACE_ENV) $(GO) test $(GOTESTFLAGS) -race -count=1 -shuffle=on -timeout 40m ./... || exit; done

@@ -1,5 +1,5 @@
 // Tpch measures six queries of TPC-H while their tables change, on Wasmill and on Flink SQL with Apache Kafka, and prints a
-// Markdown table. See tests/tpch/README.md.
+// Markdown table. Its tests compare the results of all 22 queries with DuckDB's. See README.md.
 package main
 
 import (
@@ -14,7 +14,6 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/benchmarks/internal/sqlbench"
-	"github.com/wasmill/wasmill/tests/tpch"
 )
 
 //go:embed flink.sql
@@ -33,13 +32,13 @@ var queries = map[string]sqlbench.FlinkQuery{
 // suite implements sqlbench.Suite.
 type suite struct {
 	warm, rounds int
-	load         tpch.Workload
-	results      []tpch.Result // after the last round
+	load         workload
+	results      []result // after the last round
 }
 
 func main() {
-	s := suite{load: tpch.Workload{Seed: 1}}
-	flag.Float64Var(&s.load.Scale, "scale", 0.1, "the scale factor")
+	s := suite{load: workload{seed: 1}}
+	flag.Float64Var(&s.load.scale, "scale", 0.1, "the scale factor")
 	flag.IntVar(&s.warm, "warm", 3, "rounds of changes before the measurement; the first also loads the tables")
 	flag.IntVar(&s.rounds, "rounds", 10, "rounds to measure, each of which changes a tenth of the rows")
 	if err := sqlbench.Main(&s); err != nil {
@@ -49,22 +48,22 @@ func main() {
 }
 
 func (*suite) Queries() []string { return []string{"q1", "q3", "q5", "q6", "q10", "q13"} }
-func (*suite) Manifests() fs.FS  { return tpch.Manifests }
+func (*suite) Manifests() fs.FS  { return manifests }
 
 func (s *suite) Generate(ctx context.Context, dir, tools string, _ []string) (err error) {
-	if s.load.Scale <= 0 || s.warm < 1 || s.rounds < 1 {
+	if s.load.scale <= 0 || s.warm < 1 || s.rounds < 1 {
 		return errors.New("-scale, -warm and -rounds must be positive")
 	}
-	s.load.Dir, s.load.Rounds, s.load.FirstChecked = dir, s.warm+s.rounds, s.warm+s.rounds-1
-	if err := s.load.Generate(ctx, filepath.Join(tools, "tpch")); err != nil {
+	s.load.dir, s.load.rounds, s.load.firstChecked = dir, s.warm+s.rounds, s.warm+s.rounds-1
+	if err := s.load.generate(ctx, filepath.Join(tools, "tpch")); err != nil {
 		return err
 	}
-	s.results, err = s.load.Results(s.load.FirstChecked)
+	s.results, err = s.load.results(s.load.firstChecked)
 	return err
 }
 
 func (s *suite) Describe() (unit, data string) {
-	return "changes", fmt.Sprintf("%d rounds of changes after a warm-up of %d, at scale factor %v", s.rounds, s.warm, s.load.Scale)
+	return "changes", fmt.Sprintf("%d rounds of changes after a warm-up of %d, at scale factor %v", s.rounds, s.warm, s.load.scale)
 }
 
 func (*suite) Flink(query string) sqlbench.FlinkQuery {
@@ -81,28 +80,28 @@ func (s *suite) Play(ctx context.Context, j *sqlbench.Job) (work sqlbench.Work, 
 	}
 	defer c.Close()
 	written := 0
-	for round := range s.load.Rounds {
+	for round := range s.load.rounds {
 		if round == s.warm {
 			j.Begin()
 		}
-		changes, err := s.load.Changes(round)
+		changes, err := s.load.changes(round)
 		if err != nil {
 			return work, err
 		}
-		changes = slices.DeleteFunc(changes, func(c tpch.Change) bool { return !slices.Contains(queries[j.Query].Inputs, c.Topic) })
+		changes = slices.DeleteFunc(changes, func(c change) bool { return !slices.Contains(queries[j.Query].Inputs, c.Topic) })
 		if written += len(changes); round >= s.warm {
 			work.Records += len(changes)
 		}
 		if err := c.write(ctx, changes); err != nil {
 			return work, err
 		}
-		if round+1 == s.warm || round+1 == s.load.Rounds {
+		if round+1 == s.warm || round+1 == s.load.rounds {
 			if err := j.Await(ctx, written); err != nil {
 				return work, err
 			}
 		}
 	}
-	want := s.results[slices.IndexFunc(s.results, func(r tpch.Result) bool { return r.Query == j.Query })]
+	want := s.results[slices.IndexFunc(s.results, func(r result) bool { return r.Query == j.Query })]
 	work.Rows = len(want.Rows)
 	return work, c.await(ctx, want)
 }

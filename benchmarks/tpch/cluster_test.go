@@ -1,6 +1,6 @@
 //go:build unix
 
-package tpch
+package main
 
 import (
 	"context"
@@ -8,68 +8,85 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/wasmill/wasmill/benchmarks/internal/sqlbench"
 	client "github.com/wasmill/wasmill/sdk/client/go"
-	"github.com/wasmill/wasmill/tests/harness"
 	"github.com/wasmill/wasmill/tests/launch"
 )
 
 // cluster is brokers with the default settings and the topics of the tables.
 type cluster struct {
-	*harness.Cluster
-	client     *client.Client
-	partitions int
+	*sqlbench.Wasmill
+	client *client.Client
 }
 
 func startCluster(t *testing.T, brokers, partitions int) *cluster {
-	options := harness.Options{Args: []string{"--log-level", "warn"}}
-	c := &cluster{Cluster: harness.StartCluster(t, brokers, options, harness.FixedHosts()), partitions: partitions}
-	c.client = c.Brokers[0].ClientWith(t, client.Options{Others: c.URLs()[1:]})
-	c.awaitReplicas(t)
-	c.apply(t, "topics.yaml")
-	return c
+	options := launch.Options{Binary: os.Getenv("TEST_BROKER_BINARY"), DataDir: t.TempDir()}
+	w, err := sqlbench.StartWasmill(context.WithoutCancel(t.Context()), manifests, options, brokers, partitions)
+	check(t, err)
+	t.Cleanup(func() { check(t, w.StopAll()) })
+	var urls []string
+	for _, b := range w.Brokers {
+		urls = append(urls, b.URL)
+	}
+	c, err := client.New(client.Options{Server: urls[0], Others: urls[1:]})
+	check(t, err)
+	t.Cleanup(func() { check(t, c.Close()) })
+	started := &cluster{Wasmill: w, client: c}
+	started.awaitReplicas(t)
+	return started
 }
 
 func (c *cluster) awaitReplicas(t *testing.T) {
 	t.Helper()
-	harness.AwaitReplicas(t, *patience, c.client, harness.Health{Brokers: len(c.Brokers), InSync: true, NoLearners: true})
+	ctx, cancel := context.WithTimeout(t.Context(), *patience)
+	defer cancel()
+	want := launch.Health{Brokers: len(c.Brokers), InSync: true, NoLearners: true}
+	check(t, launch.Poll(ctx, 50*time.Millisecond, func() (bool, error) {
+		state, err := c.client.Cluster(ctx)
+		return err == nil && want.Check(state) == nil, nil
+	}))
 }
 
-func (c *cluster) apply(t *testing.T, path string) {
+func (c *cluster) deploy(t *testing.T) {
 	t.Helper()
-	r := harness.Run(t, nil, "apply", "--server", c.Brokers[0].URL, "--no-trial", "--var", fmt.Sprint("partitions=", c.partitions), "-f", path)
-	if r.Code != 0 {
-		t.Fatalf("apply %s: %s%s", path, r.Stdout, r.Stderr)
+	var names []string
+	for n := range queryCount {
+		names = append(names, fmt.Sprint("q", n+1))
 	}
+	check(t, c.Deploy(t.Context(), names...))
 }
 
 // write returns when the changes are acknowledged. Each small part is flushed, so that the tables change side by side.
-func (c *cluster) write(t *testing.T, changes []Change) {
+func (c *cluster) write(t *testing.T, changes []change) {
 	t.Helper()
 	producers := map[string]*client.Producer{}
 	for part := range slices.Chunk(changes, 500) {
 		for _, ch := range part {
 			if producers[ch.Topic] == nil {
 				options := client.ProducerOptions{Topic: ch.Topic, DeliveryTimeout: *patience}
-				producers[ch.Topic] = harness.Must(client.NewProducer(t.Context(), c.client, options))(t)
+				p, err := client.NewProducer(t.Context(), c.client, options)
+				check(t, err)
+				producers[ch.Topic] = p
 			}
-			harness.Must(0, producers[ch.Topic].Send(t.Context(), client.Record{Key: []byte(ch.Key), Value: ch.Value}, nil))(t)
+			check(t, producers[ch.Topic].Send(t.Context(), client.Record{Key: []byte(ch.Key), Value: ch.Value}, nil))
 		}
 		for _, p := range producers {
-			harness.Must(0, p.Flush(t.Context()))(t)
+			check(t, p.Flush(t.Context()))
 		}
 	}
 	for _, p := range producers {
-		harness.Must(0, p.Close(t.Context()))(t)
+		check(t, p.Close(t.Context()))
 	}
 }
 
 // await waits until no derivation lags and all results are right. The lags are not read at one moment, so a change can
 // be on its way between two derivations while both report none. A wrong result therefore fails only at the deadline.
-func (c *cluster) await(t *testing.T, results []Result) {
+func (c *cluster) await(t *testing.T, results []result) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), *patience)
 	defer cancel()
@@ -100,11 +117,11 @@ func (c *cluster) lag(ctx context.Context, t *testing.T) error {
 	return err
 }
 
-func (c *cluster) compare(ctx context.Context, results []Result) (all error) {
+func (c *cluster) compare(ctx context.Context, results []result) (all error) {
 	for _, want := range results {
 		got, err := c.rows(ctx, want.Query)
 		if err == nil {
-			err = want.Compare(got)
+			err = want.compare(got)
 		}
 		all = errors.Join(all, err)
 	}

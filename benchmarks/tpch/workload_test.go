@@ -1,12 +1,10 @@
 //go:build unix
 
-package tpch
+package main
 
 import (
 	"flag"
 	"testing"
-
-	"github.com/wasmill/wasmill/tests/harness"
 )
 
 var (
@@ -17,16 +15,20 @@ var (
 
 // round is a series of changes, and DuckDB's results after them.
 type round struct {
-	changes []Change
-	results []Result
+	changes []change
+	results []result
 }
 
 func generate(t *testing.T, tools string) []round {
-	w := Workload{Dir: t.TempDir(), Scale: *scale, Seed: *seed, Rounds: *rounds}
-	harness.Must(0, w.Generate(t.Context(), tools))(t)
+	w := workload{dir: t.TempDir(), scale: *scale, seed: *seed, rounds: *rounds}
+	check(t, w.generate(t.Context(), tools))
 	all := make([]round, *rounds)
 	for n := range all {
-		all[n] = round{harness.Must(w.Changes(n))(t), harness.Must(w.Results(n))(t)}
+		var err error
+		all[n].changes, err = w.changes(n)
+		check(t, err)
+		all[n].results, err = w.results(n)
+		check(t, err)
 	}
 	return all
 }
@@ -34,14 +36,14 @@ func generate(t *testing.T, tools string) []round {
 // checkResultsChange fails if a manifest could pass a checkpoint by doing nothing.
 func checkResultsChange(t *testing.T, all []round) {
 	for n, r := range all {
-		if len(r.results) != queries {
-			t.Fatalf("round %d has %d results, want %d", n, len(r.results), queries)
+		if len(r.results) != queryCount {
+			t.Fatalf("round %d has %d results, want %d", n, len(r.results), queryCount)
 		}
 		for i, want := range r.results {
 			if len(want.Rows) == 0 {
 				t.Errorf("%s has no rows after round %d; choose another seed", want.Query, n)
 			}
-			if n > 0 && want.Compare(all[n-1].results[i].Rows) == nil {
+			if n > 0 && want.compare(all[n-1].results[i].Rows) == nil {
 				t.Errorf("round %d does not change %s; choose another seed", n, want.Query)
 			}
 		}

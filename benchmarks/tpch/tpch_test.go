@@ -1,30 +1,34 @@
 //go:build unix
 
-package tpch
+package main
 
 import (
+	"context"
 	"flag"
 	"os"
 	"testing"
 	"time"
-
-	"github.com/wasmill/wasmill/tests/harness"
 )
-
-func TestMain(m *testing.M) { os.Exit(harness.Main(m, os.Stderr)) }
 
 const (
 	toolsVariable = "WASMILL_TEST_TPCH_TOOLS"
-	queries       = 22
+	queryCount    = 22
 )
 
-var patience = flag.Duration("tpch-patience", harness.Patience, "how long a checkpoint waits for the right results")
+var patience = flag.Duration("tpch-patience", 5*time.Minute, "how long a checkpoint waits for the right results")
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
 
 // scenario is a way to run all queries at once.
 type scenario struct {
 	name                string
 	brokers, partitions int
-	play                func(t *testing.T, c *cluster, round int, changes []Change)
+	play                func(t *testing.T, c *cluster, round int, changes []change)
 }
 
 func TestResultsEqualDuckDB(t *testing.T) {
@@ -48,27 +52,27 @@ func TestResultsEqualDuckDB(t *testing.T) {
 }
 
 // live creates the queries while the tables are empty.
-func live(t *testing.T, c *cluster, round int, changes []Change) {
+func live(t *testing.T, c *cluster, round int, changes []change) {
 	if round == 0 {
-		c.apply(t, "queries")
+		c.deploy(t)
 	}
 	c.write(t, changes)
 }
 
 // backlog creates the queries after the first round.
-func backlog(t *testing.T, c *cluster, round int, changes []Change) {
+func backlog(t *testing.T, c *cluster, round int, changes []change) {
 	c.write(t, changes)
 	if round == 0 {
-		c.apply(t, "queries")
+		c.deploy(t)
 	}
 }
 
 // kills ends a broker just after a write, while the queries process it, and writes the rest while the broker is down.
-func kills(t *testing.T, c *cluster, round int, changes []Change) {
+func kills(t *testing.T, c *cluster, round int, changes []change) {
 	victim, half := round%len(c.Brokers), len(changes)/2
 	live(t, c, round, changes[:half])
-	c.Kill(t, victim)
+	check(t, c.Kill(victim))
 	c.write(t, changes[half:])
-	c.Restart(t, victim)
+	check(t, c.Start(context.WithoutCancel(t.Context()), victim))
 	c.awaitReplicas(t)
 }

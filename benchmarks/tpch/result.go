@@ -1,4 +1,4 @@
-package tpch
+package main
 
 import (
 	"bytes"
@@ -15,8 +15,8 @@ const (
 	shownRows      = 10
 )
 
-// Result is the expected rows of a query.
-type Result struct {
+// result is the expected rows of a query.
+type result struct {
 	Query  string
 	Floats []string // the columns that DuckDB computes as floats; all others must be exact
 	Rows   []json.RawMessage
@@ -29,7 +29,7 @@ type row struct {
 	floats []float64
 }
 
-func (r Result) parse(text json.RawMessage) row {
+func (r result) parse(text json.RawMessage) row {
 	parsed := row{text: text}
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
@@ -60,8 +60,8 @@ func (a row) equal(b row) bool {
 		slices.EqualFunc(a.floats, b.floats, func(x, y float64) bool { return math.Abs(x-y) <= floatTolerance*math.Abs(x) })
 }
 
-// Compare returns an error with the rows that differ, unless got has each expected row equally often.
-func (r Result) Compare(got []json.RawMessage) error {
+// compare returns an error with the rows that differ, unless got has each expected row equally often.
+func (r result) compare(got []json.RawMessage) error {
 	var missing, surplus []row
 	for _, text := range got {
 		surplus = append(surplus, r.parse(text))

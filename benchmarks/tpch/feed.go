@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/wasmill/wasmill/benchmarks/internal/sqlbench"
-	"github.com/wasmill/wasmill/tests/tpch"
 )
 
 // keyFormats make the keys objects, as Debezium writes them. Flink's joins are faster if it knows the columns of a key.
@@ -22,19 +21,19 @@ var keyFormats = map[string]string{
 	"supplier": `{"s_suppkey":%s}`, "nation": `{"n_nationkey":%s}`, "region": `{"r_regionkey":%s}`,
 }
 
-// client writes the tables and reads the result over the Kafka protocol, without compression.
-type client struct {
+// feed writes the tables and reads the result over the Kafka protocol, without compression.
+type feed struct {
 	*kgo.Client
 	rows map[string]json.RawMessage // by partition and key
 }
 
-func connect(j *sqlbench.Job) (*client, error) {
+func connect(j *sqlbench.Job) (*feed, error) {
 	c, err := kgo.NewClient(kgo.SeedBrokers(j.Broker), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MaxBufferedRecords(50_000),
 		kgo.UnknownTopicRetries(-1), kgo.MetadataMinAge(250*time.Millisecond), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-	return &client{Client: c, rows: map[string]json.RawMessage{}}, err
+	return &feed{Client: c, rows: map[string]json.RawMessage{}}, err
 }
 
-func (c *client) write(ctx context.Context, changes []tpch.Change) error {
+func (c *feed) write(ctx context.Context, changes []change) error {
 	records := make([]*kgo.Record, len(changes))
 	for i, change := range changes {
 		var columns []any
@@ -47,10 +46,10 @@ func (c *client) write(ctx context.Context, changes []tpch.Change) error {
 }
 
 // await reads the output of a query from its start, until that has the expected rows.
-func (c *client) await(ctx context.Context, want tpch.Result) error {
+func (c *feed) await(ctx context.Context, want result) error {
 	c.AddConsumeTopics(want.Query)
 	for {
-		difference := want.Compare(slices.Collect(maps.Values(c.rows)))
+		difference := want.compare(slices.Collect(maps.Values(c.rows)))
 		if difference == nil {
 			return nil
 		}
