@@ -145,7 +145,7 @@ func (r *replay) planDerivation(ctx context.Context, l letter, to route, write *
 			"write the row to the source again, or rebuild the derivation", d.Name)
 	}
 	if l.precedes(d) && !r.Again {
-		return refuse("derivation %q was replayed, rebuilt or re-created, and may have processed the record twice; "+
+		return refuse("derivation %q was rebuilt, replayed or re-created, and may have processed the record twice; "+
 			"if both its output and the totals downstream lack the record, replay the dead letter with again (--again)", d.Name)
 	}
 	if write.From, err = r.firstStage(l, d.Stages, true); err != nil {
