@@ -15,15 +15,16 @@ import (
 	"github.com/wasmill/wasmill/wasm/compile"
 )
 
-// cgroupMemory is the lowest memory limit of this process's cgroup (v1 or v2) and its ancestors; 0 if there is none.
-func cgroupMemory() (config.Bytes, error) {
+// systemMemory returns the machine's memory, and the lowest limit of this process's cgroup (v1 or v2) and its ancestors.
+func systemMemory() (config.Memory, error) {
+	machine, _ := memlimit.FromSystem() // 0 if it is unknown
 	limit, err := memlimit.FromCgroup()
 	for _, none := range []error{memlimit.ErrNoLimit, memlimit.ErrNoCgroup, memlimit.ErrCgroupsNotSupported, fs.ErrNotExist} {
 		if errors.Is(err, none) {
-			return 0, nil
+			limit, err = 0, nil
 		}
 	}
-	return config.Bytes(min(limit, 1<<62)), err
+	return config.Memory{Limit: config.Bytes(min(limit, 1<<62)), Machine: config.Bytes(machine)}, err
 }
 
 // applyMemoryLimit sets Go's memory limit, unless GOMEMLIMIT does, and logs the budgets.

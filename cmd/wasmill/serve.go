@@ -57,7 +57,7 @@ Secrets are encrypted on disk and in backups if --secret-key-file or WASMILL_SEC
 			return cobra.NoArgs(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			memory, cgroupErr := cgroupMemory()
+			memory, cgroupErr := systemMemory()
 			load := func() (config.Config, error) { return config.LoadWithin(cmd.Flags(), file, memory) }
 			cfg, err := load()
 			if err != nil {

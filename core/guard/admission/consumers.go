@@ -50,6 +50,8 @@ type Consumer struct {
 	Default int64
 	Follows string
 	Ratio   Fraction
+	// Grows is the part of the machine's memory that replaces a smaller Default.
+	Grows Fraction
 
 	// A memory limit lowers the size to Share of the limit. The consumers with a Weight divide what the others leave.
 	Share  Fraction
@@ -93,7 +95,7 @@ var consumers = []Consumer{
 	{Name: SchemasOversized, Use: "One [schema operation](#memory-for-schemas) that exceeds `schemas_large`", Follows: Requests, Ratio: Fraction{1, 1}},
 	{
 		Name: State, Use: "Cached [state](state.md) of derivations",
-		Flag: "state-memory-bytes", Default: 256 * mib, Weight: 6, Min: 8 * mib, Step: mib,
+		Flag: "state-memory-bytes", Default: 256 * mib, Grows: Fraction{1, 8}, Weight: 6, Min: 8 * mib, Step: mib,
 	},
 	{Name: Tables, Use: "Local copies of lookup tables", Follows: State, Ratio: Fraction{1, 2}, Weight: 3, Min: 4 * mib},
 	{

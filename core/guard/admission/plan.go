@@ -14,8 +14,9 @@ const TurnsBelow = 8 << 30
 
 // Settings are the inputs of a Plan.
 type Settings struct {
-	Limit  int64 // bytes for the process and its children; 0 for no limit
-	Tiered bool  // the broker has a tier store
+	Limit   int64 // bytes for the process and its children; 0 for no limit
+	Machine int64 // bytes of physical memory; 0 if unknown
+	Tiered  bool  // the broker has a tier store
 	// Sizes override the defaults of consumers that have a flag, by name. They change only the consumers that follow them.
 	Sizes map[string]int64
 }
@@ -31,7 +32,9 @@ type Plan struct {
 func NewPlan(s Settings) Plan {
 	p := Plan{limit: s.Limit, sizes: map[string]int64{}}
 	p.active = slices.DeleteFunc(Consumers(), func(c Consumer) bool { return c.Tiered && !s.Tiered })
-	for _, c := range p.active {
+	for i := range p.active {
+		c := &p.active[i]
+		c.Default = max(c.Default, c.roundDown(c.Grows.of(s.Machine)))
 		p.sizes[c.Name] = c.unlimited(p.sizes)
 	}
 	if s.Limit > 0 {

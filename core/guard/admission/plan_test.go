@@ -18,7 +18,7 @@ func eachLimit(visit func(limit int64)) {
 
 func TestDefaultSizesFitTheLimit(t *testing.T) {
 	eachLimit(func(limit int64) {
-		for _, s := range []Settings{{Limit: limit}, {Limit: limit + 80*mib, Tiered: true}} {
+		for _, s := range []Settings{{Limit: limit}, {Limit: limit, Machine: 1 << 42}, {Limit: limit + 80*mib, Tiered: true}} {
 			p := NewPlan(s)
 			var heap, reported int64
 			for _, c := range p.Consumers() {
@@ -55,6 +55,15 @@ func TestALimitKeepsTheSizesThatDecideWhatIsAccepted(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestStateGrowsWithTheMachine(t *testing.T) {
+	for _, c := range []struct{ machine, limit, state int64 }{{0, 0, 256}, {1024, 0, 256}, {16384, 0, 2048}, {16384, 2048, 75}, {65536, 1 << 20, 8192}} {
+		p := NewPlan(Settings{Machine: c.machine * mib, Limit: c.limit * mib})
+		if p.Size(State) != c.state*mib || p.Size(Tables) > p.Size(State)/2+mib {
+			t.Errorf("%+v MiB: the state has %d MiB, and the tables %d", c, p.Size(State)/mib, p.Size(Tables)/mib)
+		}
+	}
 }
 
 func TestTieredStorageReservesNothingWithoutAStore(t *testing.T) {

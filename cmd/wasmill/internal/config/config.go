@@ -215,7 +215,7 @@ func (c *Config) flags(f *pflag.FlagSet) {
 		"and of --max-connections, and sets Go's memory limit; 0 for none (default: the cgroup limit)")
 	f.Var(&c.CompileMemoryBytes, "compile-memory-bytes", "total memory of the processes that compile modules")
 	f.Var(&c.CoordinatorMemoryBytes, "coordinator-memory-bytes", "memory for the state of groups, queues and transactions")
-	f.Var(&c.StateMemoryBytes, "state-memory-bytes", "memory for caching the state of all derivations; lookup tables use up to half as much again")
+	f.Var(&c.StateMemoryBytes, "state-memory-bytes", "memory for caching the state of all derivations, by default an eighth of the machine's if that is more; lookup tables use up to half as much again")
 	f.Var(&c.MaxStateBytes, "max-state-bytes", "maximum state of a derivation per source partition; a derivation that exceeds it pauses")
 	f.Var(&c.TableCacheBytes, "table-cache-bytes", "memory for caching the rows of all lookup tables; below 32MiB there is no cache")
 	f.Var(&c.MaxTableBytes, "max-table-bytes", "maximum keys and values of one lookup table; the stages of a larger table stop")

@@ -18,12 +18,12 @@ const (
 
 // Load reads the configuration: the file that is named (by WASMILL_CONFIG when name is empty; none
 // is fine too), variables, and the flags of f that were given. Every fault is reported at once.
-func Load(f *pflag.FlagSet, name string) (Config, error) { return LoadWithin(f, name, 0) }
+func Load(f *pflag.FlagSet, name string) (Config, error) { return LoadWithin(f, name, Memory{}) }
 
-// LoadWithin is Load for a process that the system limits to an amount of memory, the default of MemoryLimit.
-func LoadWithin(f *pflag.FlagSet, name string, memory Bytes) (Config, error) {
+// LoadWithin is Load with defaults that fit the system's memory.
+func LoadWithin(f *pflag.FlagSet, name string, memory Memory) (Config, error) {
 	c := Default()
-	c.MemoryLimit = memory
+	c.MemoryLimit = memory.Limit
 	name = FileName(name)
 	own := pflag.NewFlagSet("", pflag.ContinueOnError)
 	c.flags(own)
@@ -60,7 +60,7 @@ func LoadWithin(f *pflag.FlagSet, name string, memory Bytes) (Config, error) {
 		err := fmt.Errorf("memory-limit: %s is less than %s; 0 sets no limit", c.MemoryLimit, minMemoryLimit)
 		return c, errors.Join(err, c.Validate())
 	}
-	c.fitMemoryLimit(own.Changed)
+	c.fitMemory(memory.Machine, own.Changed)
 	if !own.Changed("max-fetch-bytes") {
 		// Little memory is reason enough for small answers: only a size that was asked for is a fault.
 		c.MaxFetchBytes = min(c.MaxFetchBytes, c.answerBytes())

@@ -8,6 +8,12 @@ const minMemoryLimit Bytes = admission.MinLimit
 // limitPerConnection gives connections an eighth of the memory limit, at about 64 KiB of buffers and stack each.
 const limitPerConnection = 512 << 10
 
+// Memory describes the system that a broker runs on. A size is 0 if it is unknown.
+type Memory struct {
+	Limit   Bytes // for the process; the default of Config.MemoryLimit
+	Machine Bytes // physical memory
+}
+
 // budgets returns the settings of the consumers that have a flag, by name.
 func (c *Config) budgets() map[string]*Bytes {
 	return map[string]*Bytes{
@@ -23,12 +29,11 @@ func (c Config) memorySettings() admission.Settings {
 	return admission.Settings{Limit: int64(c.MemoryLimit), Tiered: c.TierStore != "", Sizes: map[string]int64{}}
 }
 
-// fitMemoryLimit lowers each setting that is not explicit to its share of MemoryLimit.
-func (c *Config) fitMemoryLimit(explicit func(flag string) bool) {
-	if c.MemoryLimit == 0 {
-		return
-	}
-	plan, budgets := admission.NewPlan(c.memorySettings()), c.budgets()
+// fitMemory adapts each setting that is not explicit to the machine's memory and to MemoryLimit.
+func (c *Config) fitMemory(machine Bytes, explicit func(flag string) bool) {
+	settings := c.memorySettings()
+	settings.Machine = int64(machine)
+	plan, budgets := admission.NewPlan(settings), c.budgets()
 	inFlight := c.MaxInFlightBytes
 	for _, consumer := range plan.Consumers() {
 		if consumer.Flag != "" && !explicit(consumer.Flag) {
@@ -36,6 +41,9 @@ func (c *Config) fitMemoryLimit(explicit func(flag string) bool) {
 		}
 	}
 	limit := Bytes(plan.Base())
+	if limit == 0 {
+		return
+	}
 	if !explicit("max-connections") {
 		c.MaxConnections = int(min(Bytes(c.MaxConnections), limit/limitPerConnection))
 	}

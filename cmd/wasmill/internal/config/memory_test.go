@@ -15,7 +15,7 @@ func loadWithin(t *testing.T, cgroup Bytes, args ...string) Config {
 	if err := f.Parse(args); err != nil {
 		t.Fatal(err)
 	}
-	c, err := LoadWithin(f, "", cgroup)
+	c, err := LoadWithin(f, "", Memory{Limit: cgroup})
 	if err != nil {
 		t.Fatalf("limit %s: %v", cgroup, err)
 	}
