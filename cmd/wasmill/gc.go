@@ -11,17 +11,19 @@ import (
 
 // How much the heap may grow before Go collects again. What lives of a broker is small, as records pass through buffers
 // that are used again: at Go's own 100 percent one with 10 MB would collect dozens of times a second, which took a fifth
-// of its throughput. With thousands of connections more lives, and five times as much would be wasted.
+// of its throughput. With thousands of connections more lives, and five times as much would be wasted. A large heap is
+// mostly the state of derivations, which has no pointers and costs a collection nothing.
 const (
 	mostGCPercent  = 400
-	leastGCPercent = 100
+	leastGCPercent = 25
 	gcHeadroom     = 96 << 20 // bytes beyond which the percentage becomes smaller
 	gcStep         = 25       // setting it stops every goroutine for a moment: small changes are not worth that
 )
 
-// gcPercent is the percentage for a heap of which live bytes live.
-func gcPercent(live uint64) int {
-	return int(max(leastGCPercent, min(mostGCPercent, 100*gcHeadroom/max(live, 1)/gcStep*gcStep)))
+// gcPercent is the percentage for a heap of which live bytes live. The heap may also grow by the bytes that a collection scans.
+func gcPercent(live, scanned uint64) int {
+	headroom := max(gcHeadroom, min(scanned, live))
+	return int(max(leastGCPercent, min(mostGCPercent, 100*headroom/max(live, 1)/gcStep*gcStep)))
 }
 
 // tuneGC adapts the percentage after every collection. It leaves the choice to GOGC where that is set.
@@ -39,9 +41,9 @@ func tuneGC() {
 func afterGC(percent int) {
 	type unused struct{ _ [64]byte } // smaller ones may share their memory with others, which live on
 	runtime.AddCleanup(new(unused), func(before int) {
-		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-		metrics.Read(live)
-		now := gcPercent(live[0].Value.Uint64())
+		sizes := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}}
+		metrics.Read(sizes)
+		now := gcPercent(sizes[0].Value.Uint64(), sizes[1].Value.Uint64())
 		if now != before {
 			debug.SetGCPercent(now)
 		}

@@ -10,8 +10,13 @@ import (
 
 func TestHeapGrowsWithinReason(t *testing.T) {
 	for live, want := range map[uint64]int{0: 400, 10 << 20: 400, 24 << 20: 400, 48 << 20: 200, 96 << 20: 100, 1 << 40: 100} {
-		if got := gcPercent(live); got != want {
+		if got := gcPercent(live, live); got != want {
 			t.Errorf("%d percent with %d MiB that live, want %d", got, live>>20, want)
+		}
+	}
+	for scanned, want := range map[uint64]int{0: 25, 100 << 20: 25, 600 << 20: 50, 2 << 30: 100} {
+		if got := gcPercent(1<<30, scanned); got != want {
+			t.Errorf("%d percent if a collection scans %d MiB of 1 GiB, want %d", got, scanned>>20, want)
 		}
 	}
 }
