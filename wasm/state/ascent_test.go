@@ -2,7 +2,6 @@ package state
 
 import (
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"testing"
 )
@@ -66,9 +65,6 @@ func TestAValueThatWasReadAheadCanBeDeleted(t *testing.T) {
 		s.Get(numbered(i))
 	}
 	s.Delete(numbered(50))
-	for key := range table.Changes() {
-		delete(base.mapBase, key)
-	}
 	table.Checkpointed()
 	if value, found := s.Get(numbered(50)); found || base.scans == 0 {
 		t.Errorf("got %q after %d scans", value, base.scans)
@@ -83,7 +79,6 @@ func TestScanAfterACheckpointReadsAhead(t *testing.T) {
 		s.Put(numbered(i), nil, 0)
 	}
 	s.First(nil, nil)
-	maps.Insert(base.mapBase, table.Changes())
 	table.Checkpointed()
 	count := 0
 	for key, _, found := s.First(nil, nil); found; key, _, found = s.First(append(key, 0), nil) {

@@ -57,9 +57,6 @@ func TestSweepKeepsValuesUntilTheWatermark(t *testing.T) {
 		t.Errorf("a call that has read stream time %d does not see the value", now)
 	}
 	s.Flush()
-	for key, value := range table.Changes() {
-		base[key] = value
-	}
 	table.Checkpointed()
 	for _, c := range []struct{ watermark, kept int64 }{{109, 1}, {110, 0}} {
 		s.Advance(c.watermark)

@@ -9,6 +9,9 @@ const (
 	// entryBytes is about the memory that an entry takes besides its key and value.
 	entryBytes = 80
 	minSlots   = 8
+	// prefetchKeys is the most keys for one call of prefetch. Fewer than minPrefetchEntries are in the processor's cache anyway.
+	prefetchKeys, minPrefetchEntries = 64, 4096
+	cacheLineBytes                   = 64
 )
 
 var keySeed = maphash.MakeSeed()
@@ -23,7 +26,7 @@ type entry struct {
 	logged     int32 // the index of its latest change in the undo log, unless another entry is there
 	kind       byte
 	dirty      bool
-	stored     bool // the base has a value
+	stored     bool // the last checkpoint has a value
 	recent     bool // it was used since the last compaction
 	sorted     bool // the index of an order has it
 	lists      listSet
@@ -58,6 +61,7 @@ type entrySet struct {
 	removed []entryID
 	slots   []slot  // a power of two, of which at most two thirds are used
 	last    entryID // of the last lookup: a write usually follows a read of the same key
+	touched uint32  // keeps the compiler from omitting the loads of prefetch
 }
 
 // at returns an entry, which is valid until the next insert.
@@ -74,7 +78,7 @@ func (s *entrySet) find(key []byte) (id entryID, hash uint32) {
 	if s.last != 0 && bytes.Equal(s.bytes(s.at(s.last).key), key) {
 		return s.last, 0
 	}
-	hash, mask := uint32(maphash.Bytes(keySeed, key)), uint32(len(s.slots)-1)
+	hash, mask := hashOf(key), uint32(len(s.slots)-1)
 	for i := hash & mask; len(s.slots) > 0 && s.slots[i].id != 0; i = (i + 1) & mask {
 		if s.slots[i].hash != hash {
 			continue
@@ -85,6 +89,39 @@ func (s *entrySet) find(key []byte) (id entryID, hash uint32) {
 		}
 	}
 	return 0, hash
+}
+
+func hashOf(key []byte) uint32 { return uint32(maphash.Bytes(keySeed, key)) }
+
+// prefetch brings the entries with some hashes into the processor's cache. One lookup waits for a slot, an entry, a key and a
+// value in turn. Here, each loop has loads that do not depend on each other, so the processor overlaps them.
+func (s *entrySet) prefetch(hashes []uint32) {
+	mask, touched := uint32(len(s.slots)-1), uint32(0)
+	for _, hash := range hashes {
+		touched += s.slots[hash&mask].hash
+	}
+	var ids [prefetchKeys]entryID
+	found := ids[:0]
+	for _, hash := range hashes {
+		i := hash & mask
+		for s.slots[i].id != 0 && s.slots[i].hash != hash {
+			i = (i + 1) & mask
+		}
+		if id := s.slots[i].id; id != 0 {
+			found = append(found, id)
+		}
+	}
+	for _, id := range found {
+		touched += s.at(id).key.size + uint32(s.at(id).lists)
+	}
+	for _, id := range found {
+		e := s.at(id)
+		touched += uint32(s.bytes(e.key)[0])
+		if value := s.bytes(e.value); value != nil {
+			touched += uint32(value[0]) + uint32(value[min(len(value)-1, cacheLineBytes)]) + uint32(value[len(value)-1])
+		}
+	}
+	s.touched = touched
 }
 
 // insert copies a key that has no entry, and its value in the base.

@@ -115,7 +115,6 @@ func TestCheckpointReleasesUnusedMemory(t *testing.T) {
 		}
 		table.Commit()
 	}
-	maps.Insert(base, table.Changes())
 	if table.Checkpointed(); table.Full() || table.Held() > 2*int(table.Usage().Bytes) || !table.complete {
 		t.Errorf("the table holds %d bytes for %d; complete is %t", table.Held(), table.Usage().Bytes, table.complete)
 	}
@@ -152,5 +151,25 @@ func TestHeldCoversTheIndexOfScans(t *testing.T) {
 	}
 	if table.indexBytes() != 0 {
 		t.Errorf("the empty index counts %d bytes", table.indexBytes())
+	}
+}
+
+func TestPrefetchedYieldsEachNumberAndChangesNothing(t *testing.T) {
+	const keys = 2 * minPrefetchEntries
+	table := NewTable(nil, Usage{})
+	s := table.Stage("s")
+	for n := range keys {
+		s.Put(numbered(n), bytes.Repeat([]byte{byte(n)}, n%200), 0)
+	}
+	s.Delete(numbered(3))
+	next := 0
+	for n := range s.Prefetched(keys+prefetchKeys/2, numbered) {
+		if value, found := s.Get(numbered(n)); n != next || found != (n < keys && n != 3) || found && len(value) != n%200 {
+			t.Fatalf("number %d is %d, with %d bytes; found: %t", next, n, len(value), found)
+		}
+		next++
+	}
+	if next != keys+prefetchKeys/2 {
+		t.Errorf("it has yielded %d numbers", next)
 	}
 }

@@ -13,7 +13,7 @@ import (
 const sortedBytes = 80
 
 // order serves the scans of one kind of keys. It has the changed entries with values, and in a complete table also the unchanged
-// ones. They are sorted only when a scan needs them.
+// ones. They are sorted only when a scan of their stage needs them.
 type order struct {
 	kind    byte
 	list    listSet   // stands for pending
@@ -40,8 +40,7 @@ func (o *order) sortPending(entries *entrySet, complete bool) {
 	for _, id := range o.pending {
 		e := entries.at(id)
 		if e.lists &^= o.list; e.kind == o.kind && (e.dirty || complete) && e.value.present() {
-			o.sorted.add(entries.bytes(e.key), id)
-			e.sorted = true
+			e.sorted = o.sorted.add(entries.bytes(e.key), id)
 		}
 	}
 	o.pending = o.pending[:0]
@@ -56,8 +55,10 @@ func (o *order) forget() {
 // index orders entries by key. It is an interface so that the packages that use a Table do not compile the generic
 // B-tree again.
 type index interface {
-	// add does not copy the key.
-	add(key []byte, id entryID)
+	// open admits the stage of a key, and reports whether that is new.
+	open(key []byte) bool
+	// add ignores an entry whose stage is not open, and then returns false. It does not copy the key.
+	add(key []byte, id entryID) bool
 	remove(key []byte)
 	// first returns the first entry with from <= key < to whose value is accepted, or 0. It searches only the stage of from.
 	first(entries *entrySet, from, to []byte, accept func(value []byte) bool) entryID
@@ -89,12 +90,20 @@ type treeIndex struct{ stages []stageTree }
 
 func newIndex() index { return new(treeIndex) }
 
+func (i *treeIndex) open(key []byte) bool {
+	if tree, _ := i.locate(key); tree != nil {
+		return false
+	}
+	stage, kind, _ := split(key)
+	i.stages = append(i.stages, stageTree{[]byte(prefixOf(string(stage), kind)), btreemap.New[sortKey, entryID](16, compareKeys)})
+	return true
+}
+
+// locate returns no tree unless the key's stage is open.
 func (i *treeIndex) locate(key []byte) (*btreemap.BTreeMap[sortKey, entryID], sortKey) {
 	at := slices.IndexFunc(i.stages, func(s stageTree) bool { return bytes.HasPrefix(key, s.prefix) })
 	if at < 0 {
-		stage, kind, _ := split(key)
-		at = len(i.stages)
-		i.stages = append(i.stages, stageTree{[]byte(prefixOf(string(stage), kind)), btreemap.New[sortKey, entryID](16, compareKeys)})
+		return nil, sortKey{}
 	}
 	var head [8]byte
 	rest := key[len(i.stages[at].prefix):]
@@ -102,9 +111,12 @@ func (i *treeIndex) locate(key []byte) (*btreemap.BTreeMap[sortKey, entryID], so
 	return i.stages[at].tree, sortKey{binary.BigEndian.Uint64(head[:]), rest}
 }
 
-func (i *treeIndex) add(key []byte, id entryID) {
+func (i *treeIndex) add(key []byte, id entryID) bool {
 	tree, k := i.locate(key)
-	tree.ReplaceOrInsert(k, id)
+	if tree != nil {
+		tree.ReplaceOrInsert(k, id)
+	}
+	return tree != nil
 }
 
 func (i *treeIndex) remove(key []byte) {

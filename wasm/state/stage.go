@@ -1,6 +1,9 @@
 package state
 
-import "bytes"
+import (
+	"bytes"
+	"iter"
+)
 
 // Stage is the part of a table that belongs to one stage. It implements abi.State.
 type Stage struct {
@@ -120,6 +123,26 @@ func (s *Stage) Get(key []byte) (value []byte, found bool) {
 	}
 	value, _ = decodeValue(stored)
 	return value, true
+}
+
+// Prefetched yields the numbers below n, each shortly after it has brought the entry of a key into the processor's cache. key returns
+// the key for a number, and may reuse its memory.
+func (s *Stage) Prefetched(n int, key func(i int) []byte) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		var hashes [prefetchKeys]uint32
+		for i := range n {
+			if i%prefetchKeys == 0 && s.table.entries.count() >= minPrefetchEntries {
+				group := hashes[:min(prefetchKeys, n-i)]
+				for k := range group {
+					group[k] = hashOf(s.valueKey(key(i + k)))
+				}
+				s.table.entries.prefetch(group)
+			}
+			if !yield(i) {
+				return
+			}
+		}
+	}
 }
 
 // Put stores a value that expires after ttl milliseconds of stream time, or never if ttl is 0.

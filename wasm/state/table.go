@@ -1,20 +1,21 @@
-// Package state implements the key-value store and the timers of stateful stages, as changes in memory on top of a
-// stored checkpoint.
+// Package state implements the key-value store and the timers of stateful stages. A state is in memory while it fits. Afterward,
+// memory has its changes and recent values, on top of a stored checkpoint.
 package state
 
 import (
 	"bytes"
 	"iter"
-	"math"
 )
 
-// Base is the content of the last checkpoint.
+// Base is the content of the last checkpoint. It is empty while its table is complete.
 type Base interface {
 	// Get returns a value that stays valid, or nil. The table does not modify it.
 	Get(key []byte) ([]byte, error)
 	// Scan visits the entries with from <= key < to in order, until visit returns false. Their bytes are valid during
 	// the visit.
 	Scan(from, to string, visit func(key, value []byte) bool) error
+	// Write applies about count changes of distinct keys. A nil value deletes. It does not keep their bytes.
+	Write(count int, changes iter.Seq2[[]byte, []byte]) error
 }
 
 // Usage is the size of a table, including expired values that have not been removed yet.
@@ -22,11 +23,6 @@ type Usage struct {
 	Bytes    int64 // of keys and values as stored
 	Expiring int64 // values that have an expiry time
 	Keys     int64 // including timers and stream times
-}
-
-// memory is about the most that a table with all values takes.
-func (u Usage) memory() int64 {
-	return u.Bytes + u.Bytes/4 + u.Keys*(entryBytes+sortedBytes+2<<unitBits)
 }
 
 const (
@@ -51,21 +47,20 @@ type Table struct {
 	usage   Usage
 	entries entrySet
 	limit   int // of Held
-	// complete says that every value of the base has an entry, so that a key without an entry is absent.
+	// complete says that the entries have all values, so that a key without an entry is absent.
 	complete bool
-	// checkpointed rules out loadAll. After many deletions, a scan of the base takes as long as it did before them.
-	checkpointed bool
 
 	changed int       // bytes of the keys and values of dirty
 	dirty   []entryID // may also have entries that were removed since
 	undo    undoLog
-	written int // bytes of the keys and values of the changes since the latest Mark
+	saved   []change // the committed changes with fromBase, for Restore
+	written int      // bytes of the keys and values of the changes since the latest Mark
 
 	values, timers order
 	reads          ascent
 
 	stages map[string]*Stage
-	swept  string // where Sweep continues
+	sweep  sweepCursor
 }
 
 // NewTable returns a table without changes. A nil base makes a temporary table.
@@ -84,7 +79,10 @@ func NewTable(base Base, usage Usage) *Table {
 	return t
 }
 
-// Err is the first failure to read the base. All results since then are void.
+// Complete reports whether the whole state is in memory. A table that has ceased to be complete stays so.
+func (t *Table) Complete() bool { return t.complete }
+
+// Err is the first failure of the base. All results since then are void.
 func (t *Table) Err() error { return t.err }
 
 // Usage includes the changes.
@@ -99,9 +97,10 @@ func (t *Table) indexBytes() int { return t.values.bytes() + t.timers.bytes() }
 func (t *Table) SetLimit(bytes int) { t.limit = bytes }
 
 // Full reports that a checkpoint is due. A full table still accepts changes.
-func (t *Table) Full() bool { return t.Held() >= t.limit || t.checkpointBytes() >= 2*CheckpointBytes }
+func (t *Table) Full() bool { return t.Held() >= t.limit || t.CheckpointBytes() >= 2*CheckpointBytes }
 
-func (t *Table) checkpointBytes() int { return t.changed + FramingBytes*len(t.dirty) }
+// CheckpointBytes is at least the size of the changes in a checkpoint.
+func (t *Table) CheckpointBytes() int { return t.changed + FramingBytes*len(t.dirty) }
 
 func (t *Table) fail(err error) {
 	if t.err == nil {
@@ -199,6 +198,9 @@ func (t *Table) first(o *order, from, to []byte, accept func(value []byte) bool)
 		return nil, nil
 	}
 	before := to
+	if o.sorted.open(from) {
+		t.noteOrders()
+	}
 	o.sortPending(&t.entries, t.complete)
 	if id := o.sorted.first(&t.entries, from, to, accept); id != 0 {
 		e := t.entries.at(id)
@@ -277,7 +279,11 @@ func (t *Table) revert(mark int) {
 // Commit makes the changes so far irreversible.
 func (t *Table) Commit() {
 	for _, c := range t.undo.changes {
-		t.entries.release(c.before)
+		if c.fromBase {
+			t.saved = append(t.saved, c)
+		} else {
+			t.entries.release(c.before)
+		}
 		e := t.entries.at(c.entry)
 		if !e.dirty || e.stored || e.value.present() {
 			continue
@@ -288,79 +294,12 @@ func (t *Table) Commit() {
 	t.undo.truncate(0)
 }
 
-// Changes yields the stored keys that were changed since the last checkpoint, with nil for those that are deleted.
-// It omits a key that was created and deleted since then.
-func (t *Table) Changes() iter.Seq2[string, []byte] {
-	return func(yield func(string, []byte) bool) {
-		for key, value := range t.BorrowChanges() {
-			if !yield(string(key), bytes.Clone(value)) {
-				return
-			}
-		}
-	}
-}
-
-// BorrowChanges is Changes without copies. The bytes must not be modified, and are valid until the table changes.
-func (t *Table) BorrowChanges() iter.Seq2[[]byte, []byte] {
-	return func(yield func(key, value []byte) bool) {
-		for _, id := range t.dirty {
-			e := t.entries.at(id)
-			if e.dirty && (e.stored || e.value.present()) && !yield(t.entries.bytes(e.key), t.entries.bytes(e.value)) {
-				return
-			}
-		}
-	}
-}
-
-// Changed is at least the number of Changes. It is 0 only if no key was changed since the last checkpoint.
-func (t *Table) Changed() int { return len(t.dirty) }
-
-// Checkpointed ends the changes, which the base must now contain. The values stay in memory unless the table is
-// nearly full. The first checkpoint loads the other values of a small state.
-func (t *Table) Checkpointed() {
-	t.Commit()
-	t.values.ahead.reset()
-	t.timers.ahead.reset()
-	if !t.complete { // a scan reads ahead in the base, which each entry of the index would interrupt
-		t.forgetOrders()
-	}
-	for _, id := range t.dirty {
-		e := t.entries.at(id)
-		deleted := e.dirty && !e.value.present()
-		if e.dirty, e.stored, e.lists = false, e.value.present(), e.lists&^inChanges; deleted {
-			t.entries.remove(id)
-		}
-	}
-	t.dirty, t.changed, t.undo, t.reads = nil, 0, undoLog{}, ascent{}
-	switch used, held := t.entries.usedBytes()+t.indexBytes(), t.Held(); {
-	case !t.complete && !t.checkpointed && t.usage.memory() < int64(t.limit/2):
-		t.loadAll()
-	case used >= t.limit/4*3:
-		t.compact(max(t.limit/2-t.indexBytes(), t.limit/4)) // the next scan may build the index again
-	case held >= t.limit || held > 4*used+maxChunkBytes:
-		t.compact(math.MaxInt)
-	}
-	t.checkpointed = true
-}
-
-// loadAll replaces the entries with those of the base, unless they would fill the table. No entry may be dirty or sorted.
-func (t *Table) loadAll() {
-	var all entrySet
-	fits := true
-	t.fail(t.base.Scan("", "\xff", func(key, value []byte) bool {
-		_, hash := all.find(key)
-		all.insert(key, hash, value)
-		fits = all.heldBytes() < t.limit/4*3 // the usage comes from a stored marker
-		return fits
-	}))
-	t.entries, t.complete = all, fits && t.err == nil
-	if t.complete {
-		t.noteOrders()
-	}
-}
-
+// noteOrders gives the orders the entries that they may have ignored.
 func (t *Table) noteOrders() {
-	for id := entryID(1); int(id) <= t.entries.count(); id++ {
+	for _, id := range t.dirty {
+		t.noteOrder(id)
+	}
+	for id := entryID(1); t.complete && int(id) <= len(t.entries.all); id++ {
 		t.noteOrder(id)
 	}
 }
@@ -373,41 +312,4 @@ func (t *Table) forgetOrders() {
 	}
 	t.values.forget()
 	t.timers.forget()
-}
-
-// compact evicts values until the entries use a size.
-func (t *Table) compact(size int) {
-	t.complete = (t.entries.compact(size) || t.base == nil) && t.complete
-	t.forgetOrders()
-	if t.complete {
-		t.noteOrders()
-	}
-}
-
-// Sweep deletes the expired values among the next entries of the base, and starts over at its end. Modules cannot
-// observe it. It stops early when the table holds maxHeld bytes, or its changes would exceed one checkpoint.
-func (t *Table) Sweep(entries, maxHeld int) {
-	if t.base == nil || t.usage.Expiring == 0 {
-		return
-	}
-	from := t.swept
-	t.swept = ""
-	t.fail(t.base.Scan(from, "\xff", func(key, value []byte) bool {
-		if entries--; entries < 0 || t.Held() >= maxHeld || t.checkpointBytes() >= maxSweptBytes {
-			t.swept = string(key)
-			return false
-		}
-		stage, kind, _ := split(key)
-		if kind != kindValue || value[0] != expiring {
-			return true
-		}
-		if t.isDirty(key) || t.Stage(string(stage)).live(value) {
-			return true
-		}
-		if id, hash := t.entries.find(key); id == 0 {
-			t.entries.insert(key, hash, value)
-		}
-		t.set(key, nil)
-		return true
-	}))
 }

@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"cmp"
+	"iter"
 	"maps"
 	"math"
 	"slices"
@@ -20,6 +21,15 @@ func (b mapBase) Scan(from, to string, visit func(key, value []byte) bool) error
 	for _, key := range slices.Sorted(maps.Keys(b)) {
 		if key >= from && key < to && !visit([]byte(key), b[key]) {
 			break
+		}
+	}
+	return nil
+}
+
+func (b mapBase) Write(_ int, changes iter.Seq2[[]byte, []byte]) error {
+	for key, value := range changes {
+		if b[string(key)] = bytes.Clone(value); value == nil {
+			delete(b, string(key))
 		}
 	}
 	return nil
@@ -121,6 +131,7 @@ func call(t *rapid.T, s *Stage, m model) model {
 	return m
 }
 
+// checkpoint keeps the content of all checkpoints in base, which is not that of the table.
 func checkpoint(t *rapid.T, table *Table, base mapBase) {
 	table.Sweep(rapid.IntRange(1, 9).Draw(t, "swept"), math.MaxInt)
 	for key, value := range table.Changes() {
@@ -133,6 +144,9 @@ func checkpoint(t *rapid.T, table *Table, base mapBase) {
 	}
 	table.SetLimit(rapid.OneOf(rapid.SampledFrom([]int{1, defaultLimit}), rapid.IntRange(0, 4000)).Draw(t, "limit"))
 	table.Checkpointed()
+	if own := table.base.(mapBase); table.complete && len(own) > 0 || !table.complete && !maps.EqualFunc(own, base, bytes.Equal) {
+		t.Fatalf("the base has %q of %q; complete is %t", own, base, table.complete)
+	}
 	counted := NewTable(nil, Usage{})
 	for key, value := range base {
 		counted.set([]byte(key), value)
@@ -145,24 +159,42 @@ func checkpoint(t *rapid.T, table *Table, base mapBase) {
 func TestTableMatchesModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		base, models := mapBase{}, map[string]model{}
-		table := NewTable(base, Usage{})
+		table := NewTable(mapBase{}, Usage{})
 		for _, name := range []string{"s", "s#2"} {
 			models[name] = model{math.MinInt64, map[string]modelValue{}, map[modelTimer]bool{}}
 		}
+		saved, usage := maps.Clone(models), Usage{}
 		for range 60 {
 			name, mark := rapid.SampledFrom([]string{"s", "s#2"}).Draw(t, "stage"), table.Mark()
 			after := call(t, table.Stage(name), models[name].clone())
-			switch rapid.IntRange(0, 5).Draw(t, "then") {
-			case 0:
-				table.Rollback(mark)
-				continue
-			case 1:
-				checkpoint(t, table, base)
-			case 2:
-				checkpoint(t, table, base)
-				table = NewTable(base, table.Usage())
+			then := rapid.SampledFrom([]string{"rollback", "restore", "commit", "go on", "go on", "checkpoint", "reopen", "load"}).Draw(t, "then")
+			if then != "rollback" {
+				models[name] = after
 			}
-			models[name] = after
+			switch then {
+			case "rollback":
+				table.Rollback(mark)
+			case "restore":
+				if table.Restore(); table.Usage() != usage || table.Changed() > 0 {
+					t.Fatalf("the restored table has the usage %+v instead of %+v, and %d changes", table.Usage(), usage, table.Changed())
+				}
+				models = maps.Clone(saved)
+			case "commit":
+				table.Commit()
+			case "checkpoint", "reopen", "load":
+				checkpoint(t, table, base)
+				saved, usage = maps.Clone(models), table.Usage()
+			}
+			switch then {
+			case "reopen":
+				table = NewTable(maps.Clone(base), usage)
+			case "load":
+				table = NewTable(mapBase{}, Usage{})
+				for _, key := range slices.Sorted(maps.Keys(base)) {
+					table.Load([]byte(key), base[key])
+				}
+				table.Checkpointed()
+			}
 		}
 	})
 }
@@ -173,7 +205,6 @@ func TestTableWithAllValuesDoesNotReadItsBase(t *testing.T) {
 	s := table.Stage("s")
 	s.Put([]byte("a"), []byte("1"), 0)
 	s.SetTimer(nil, 7)
-	maps.Insert(base.mapBase, table.Changes())
 	table.Checkpointed()
 	if _, found := s.Get([]byte("b")); found || base.gets > 0 {
 		t.Errorf("an absent key: found %t after %d reads", found, base.gets)
@@ -192,44 +223,6 @@ func TestTableWithAllValuesDoesNotReadItsBase(t *testing.T) {
 	for _, s := range []*Stage{s, NewTable(base, Usage{}).Stage("s")} { // the second has a wrong usage
 		if value, _ := s.Get([]byte("a")); string(value) != "1" {
 			t.Errorf("a value that is only in the base is %q", value)
-		}
-	}
-}
-
-// A restart or a new leader must not leave a small state in the base.
-func TestSmallStateReturnsToMemory(t *testing.T) {
-	for name, c := range map[string]struct {
-		limit    int
-		usage    func(Usage) Usage
-		complete bool
-	}{
-		"it fits":           {defaultLimit, func(u Usage) Usage { return u }, true},
-		"it is too large":   {10 << 10, func(u Usage) Usage { return u }, false},
-		"its usage is less": {10 << 10, func(Usage) Usage { return Usage{Keys: 1} }, false},
-	} {
-		base := &countingBase{mapBase: mapBase{}}
-		table := NewTable(base, Usage{})
-		for i := range 200 {
-			table.Stage("s").Put(numbered(i), numbered(i), 0)
-			table.Stage("s").SetTimer(numbered(i), int64(i+7))
-		}
-		maps.Insert(base.mapBase, table.Changes())
-		table = NewTable(base, c.usage(table.Usage()))
-		table.SetLimit(c.limit)
-		table.Checkpointed()
-		base.gets, base.scans = 0, 0
-		s := table.Stage("s")
-		key, value, _ := s.First(numbered(199), nil)
-		if _, found := s.Get([]byte("absent")); found || string(key) != "00199" || string(value) != "00199" || s.NextTimer() != 7 {
-			t.Errorf("%s: an absent key is found: %t; %q has %q; the first timer is at %d", name, found, key, value, s.NextTimer())
-		}
-		if c.complete != (base.gets+base.scans == 0) || table.Full() {
-			t.Errorf("%s: %d reads and %d scans of the base; the table holds %d bytes", name, base.gets, base.scans, table.Held())
-		}
-		table.SetLimit(defaultLimit)
-		base.scans = 0
-		if table.Checkpointed(); base.scans > 0 {
-			t.Errorf("%s: a later checkpoint has scanned the base", name)
 		}
 	}
 }

@@ -5,50 +5,57 @@ import (
 	"context"
 	"math"
 	"slices"
-	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/stream/statestore"
 	"github.com/wasmill/wasmill/wasm/state"
 )
 
-// checkpoint is a local copy with the marker of its content.
-type checkpoint struct {
-	copy *statestore.Copy
-	statestore.Marker
-}
+// maxStateWait is how long ReadState waits for a task to lend its state.
+const maxStateWait = 2 * time.Second
 
-// localState is the local copy of one source partition's state, if there is one. It outlives the task, so that a new
+// localState is one source partition's state on this broker, if that is loaded. It outlives the task, so that a failure, a new
 // version or a pause does not reload it.
+//
+// The holder of the turn may use the other fields. That is the task, which gives it up only while the table is at its checkpoint.
 type localState struct {
-	atomic.Pointer[checkpoint]
-	content sync.RWMutex // keeps the copy at its marker while ReadState reads it
+	turn    chan struct{} // full while it is held
+	readers atomic.Int32  // that wait for the turn
+
+	copy     *statestore.Copy // the base of the table
+	table    *state.Table     // nil unless it is loaded
+	position int64            // the source offset of the last checkpoint
 }
 
-// apply moves the copy to its next checkpoint. After a failure it drops the copy, before ReadState can read a part of the changes.
-func (l *localState) apply(ctx context.Context, changes *statestore.Batch, marker statestore.Marker) error {
-	l.content.Lock()
-	defer l.content.Unlock()
-	next := &checkpoint{copy: l.Load().copy, Marker: marker}
-	if err := changes.Apply(ctx); err != nil {
-		l.drop()
-		return err
+func (l *localState) take() { l.turn <- struct{}{} }
+func (l *localState) give() { <-l.turn }
+
+// borrow is take for a reader. It reports whether that has got the turn in time.
+func (l *localState) borrow(ctx context.Context) bool {
+	l.readers.Add(1)
+	defer l.readers.Add(-1)
+	select {
+	case l.turn <- struct{}{}:
+		return true
+	case <-time.After(maxStateWait):
+	case <-ctx.Done():
 	}
-	l.Store(next)
-	return nil
+	return false
 }
 
 func (l *localState) drop() {
-	if old := l.Swap(nil); old != nil {
-		old.copy.Drop()
+	if l.table != nil {
+		l.copy.Drop()
 	}
+	l.copy, l.table = nil, nil
 }
 
 // localOf returns the local state of a source partition. Only Manager.Reconcile calls it.
 func (d *derivation) localOf(number int32) *localState {
 	if d.locals[number] == nil {
-		d.locals[number] = new(localState)
+		d.locals[number] = &localState{turn: make(chan struct{}, 1)}
 	}
 	return d.locals[number]
 }
@@ -57,7 +64,9 @@ func (d *derivation) localOf(number int32) *localState {
 func (d *derivation) dropLocals(tasks []*task) {
 	for number, local := range d.locals {
 		if !slices.ContainsFunc(tasks, func(t *task) bool { return t.Number == number }) {
+			local.take()
 			local.drop()
+			local.give()
 			delete(d.locals, number)
 		}
 	}
@@ -104,23 +113,21 @@ func (m *Manager) ReadState(ctx context.Context, q StateQuery) (*StatePage, erro
 	if err != nil {
 		return nil, err
 	}
-	t.state.local.content.RLock()
-	defer t.state.local.content.RUnlock()
-	local := t.state.local.Load()
-	if local == nil || local.Position < saved.Next {
+	local := t.state.local
+	borrowed := local.borrow(ctx)
+	if borrowed {
+		defer local.give()
+	}
+	if !borrowed || local.table == nil || local.position < saved.Next {
 		if why := t.failed.Load(); why != nil {
 			return nil, errcode.New(errcode.NotLeaderOrFollower, "the state of partition %d is not loaded: %s", q.Partition, *why)
 		}
 		return nil, notHere
 	}
-	page := &StatePage{Stage: name, NextOffset: local.Position, Bytes: local.Usage.Bytes}
-	table := state.NewTable(local.copy, local.Usage)
-	page.fill(table.Stage(name), q)
-	page.Timers = table.Stage(name).NextTimer() != math.MaxInt64
-	if now := t.state.local.Load(); now == nil || now.copy != local.copy { // it was dropped during the read
-		return nil, notHere
-	}
-	return page, table.Err()
+	page := &StatePage{Stage: name, NextOffset: local.position, Bytes: local.table.Usage().Bytes}
+	page.fill(local.table.Stage(name), q)
+	page.Timers = local.table.Stage(name).NextTimer() != math.MaxInt64
+	return page, local.table.Err()
 }
 
 func (p *StatePage) fill(stage *state.Stage, q StateQuery) {
@@ -129,7 +136,7 @@ func (p *StatePage) fill(stage *state.Stage, q StateQuery) {
 		if p.More = found; !found || len(p.Entries) == q.Limit || size >= maxPageBytes {
 			return
 		}
-		p.Entries = append(p.Entries, StateEntry{Key: key, Value: value})
+		p.Entries = append(p.Entries, StateEntry{Key: key, Value: bytes.Clone(value)})
 		from, size = append(bytes.Clone(key), 0), size+len(key)+len(value)
 	}
 }

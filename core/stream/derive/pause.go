@@ -105,6 +105,7 @@ func (t *task) pauseFor(ctx context.Context, err error) bool {
 	if err := t.options.Halt(ctx, halt); err != nil && ctx.Err() == nil {
 		t.logger.Warn("cannot save the pause of a derivation; it applies to this partition until the broker restarts", "error", err)
 	}
-	<-ctx.Done()
+	t.state.release()
+	t.state.lend(func() { <-ctx.Done() })
 	return true
 }

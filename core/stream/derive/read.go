@@ -62,20 +62,23 @@ func (t *task) limit(ctx context.Context, f partition.Fetched) (_ partition.Fetc
 // awaitMore also returns when stream time may have to advance.
 func (t *task) awaitMore(ctx context.Context) error {
 	next := t.commit.Next()
-	select {
-	case <-t.Source.Advanced(next):
-	case <-t.time.Alarm():
-		return nil
-	case <-t.reruns.due():
-		return nil
-	case call := <-t.calls:
+	advanced, alarm, due := false, t.time.Alarm(), t.reruns.due()
+	var call func(context.Context)
+	t.state.lend(func() {
+		select {
+		case <-t.Source.Advanced(next):
+			advanced = true
+		case call = <-t.calls:
+		case <-alarm:
+		case <-due:
+		case <-ctx.Done():
+		}
+	})
+	if call != nil {
 		call(ctx)
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
-	if t.Source.DurableEnd() > next {
-		return nil
+	if !advanced || t.Source.DurableEnd() > next {
+		return ctx.Err()
 	}
 	arrived := hasRecords(t.Source, next)
 	if err := t.Source.Sync(ctx); err != nil {

@@ -85,7 +85,7 @@ func (t *task) changePlan(ctx context.Context, plan transform.Plan) error {
 // saveIsDue follows a pass of the loop. moved is the result of advance.
 func (t *task) saveIsDue(ctx context.Context, moved bool) bool {
 	return !moved && !t.moreArrives(ctx) || time.Since(t.commit.SavedAt()) > saveInterval(t.state.table) ||
-		t.state.isFull() || t.answers.bytes > maxAnswerLogBytes
+		t.state.isFull() || t.state.isWanted() || t.answers.bytes > maxAnswerLogBytes
 }
 
 // saveInterval grows with the number of changed keys, because most keys of windows and joins change again or disappear

@@ -85,7 +85,7 @@ func (c *checkpointer) createChangelog(ctx context.Context) error {
 // open fences earlier leaders at the changelog and loads the last checkpoint. It returns the checkpoint's position,
 // or -1 if there is none.
 func (c *checkpointer) open(ctx context.Context) (position int64, err error) {
-	if c.table = nil; !c.keepsState() {
+	if c.restore(); !c.keepsState() {
 		return -1, nil
 	}
 	c.commit.SetResumed(false) // nothing can be saved without the state
@@ -119,45 +119,42 @@ func (c *checkpointer) open(ctx context.Context) (position int64, err error) {
 		c.local.drop()
 		return last.Next, nil
 	}
-	local := c.local.Load()
-	if local == nil || local.Position != last.Next {
-		c.local.drop()
-		if local, err = c.load(ctx, log, fetch, from); err != nil {
+	if l := c.local; l.table == nil || l.table.Err() != nil || l.position != last.Next {
+		l.drop()
+		if l.copy, l.table, err = c.load(ctx, log, fetch, from); err != nil {
 			return 0, fmt.Errorf("load the state: %w", err)
 		}
-		local.Position = last.Next
-		c.local.Store(local)
+		l.position = last.Next
 	}
-	c.table = state.NewTable(local.copy, local.Usage)
+	c.table = c.local.table
 	return last.Next, nil
 }
 
 func (c *checkpointer) load(
 	ctx context.Context, log Destination, fetch statestore.Fetch, from partition.Position,
-) (*checkpoint, error) {
+) (*statestore.Copy, *state.Table, error) {
 	began, position := time.Now(), from.Next
 	loaded, err := c.options.Store.NewCopy()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	marker, err := loaded.Load(ctx, fetch, position)
-	if err == nil && marker.Position > position {
+	table, reached, err := loaded.Load(ctx, fetch, position)
+	if err == nil && reached > position {
 		// Either a recovery has moved the position back to the end of a source that lost records, whose effects the
 		// state keeps as the outputs do, or a later leader has written a checkpoint.
 		var now partition.Position
 		if now, _, err = log.Position(ctx, from.Origin); err == nil && now.Next != position {
 			err = fmt.Errorf("another task wrote the checkpoint of source offset %d", now.Next)
 		}
-		marker.Position = position
 	}
 	if err != nil {
 		loaded.Drop()
-		return nil, err
+		return nil, nil, err
 	}
 	if position >= 0 {
-		c.logger.Info("state loaded", "bytes", marker.Usage.Bytes, "took", time.Since(began).Round(time.Millisecond))
+		c.logger.Info("state loaded", "bytes", table.Usage().Bytes, "took", time.Since(began).Round(time.Millisecond))
 	}
-	return &checkpoint{copy: loaded, Marker: marker}, nil
+	return loaded, table, nil
 }
 
 // resume returns the source offset at which to resume. The checkpoint is ahead of the saved position after a crash
@@ -173,7 +170,7 @@ func (c *checkpointer) resume(ctx context.Context, saved partition.Position, ver
 	case err != nil || position >= 0:
 		return position, err
 	case saved.Plan != "" && (c.Meta.OnRows() || c.Stateful() && version == c.Meta.Version):
-		c.table = nil
+		c.restore()
 		return 0, errStateLost
 	}
 	return saved.Next, nil
@@ -181,35 +178,54 @@ func (c *checkpointer) resume(ctx context.Context, saved partition.Position, ver
 
 // checkpoint writes the changes of the state up to the task's position. The outputs must be durable.
 func (c *checkpointer) checkpoint(ctx context.Context) error {
-	if c.table == nil {
+	if !c.isAhead() {
 		return nil
 	}
-	local, next := c.local.Load(), c.commit.Next()
-	if next <= local.Position {
-		return nil
-	}
+	next := c.commit.Next()
 	c.table.Sweep(sweepLeast+sweepFactor*c.table.Changed(), c.table.Held()+state.CheckpointBytes)
 	c.table.Commit()
 	if err := c.table.Err(); err != nil {
 		return err
 	}
-	data, changes, err := local.copy.Checkpoint(c.table, next, time.Now())
+	data, err := statestore.Checkpoint(c.table, next, time.Now())
 	if err == nil {
 		err = c.appendCheckpoint(ctx, data, next)
 	}
 	if err != nil {
 		return fmt.Errorf("write a checkpoint of the state: %w", err)
 	}
-	if err := c.local.apply(context.WithoutCancel(ctx), changes, statestore.Marker{Position: next, Usage: c.table.Usage()}); err != nil {
-		c.drop()
-		return err
-	}
 	c.table.Checkpointed()
-	if err := local.copy.RefreshFilter(ctx, c.table.Usage().Keys); err != nil {
-		c.drop()
-		return err
+	if c.local.position, err = next, c.table.Err(); err == nil && !c.table.Complete() {
+		err = c.local.copy.RefreshFilter(ctx, c.table.Usage().Keys)
 	}
-	return nil
+	if err != nil {
+		c.drop()
+	}
+	return err
+}
+
+// isAhead reports whether the table may have changes since its checkpoint.
+func (c *checkpointer) isAhead() bool { return c.table != nil && c.commit.Next() > c.local.position }
+
+// isWanted reports whether ReadState waits for a checkpoint.
+func (c *checkpointer) isWanted() bool { return c.local.readers.Load() > 0 && c.isAhead() }
+
+// lend lets ReadState use the state during a call, unless it is ahead.
+func (c *checkpointer) lend(call func()) {
+	if !c.isAhead() {
+		c.local.give()
+		defer c.local.take()
+	}
+	call()
+}
+
+// restore returns the local state to its checkpoint. Nothing can be saved before the task has resumed.
+func (c *checkpointer) restore() {
+	if c.table != nil {
+		c.table.Restore()
+		c.table = nil
+		c.commit.SetResumed(false)
+	}
 }
 
 func (c *checkpointer) appendCheckpoint(ctx context.Context, data []byte, next int64) error {
@@ -239,10 +255,12 @@ func (c *checkpointer) drop() {
 	c.local.drop()
 }
 
-// release frees, after a failure, a copy that is unreadable or no longer needed here.
+// release follows a failure. It frees a state that is unreadable or no longer needed here, and makes any other fit to lend.
 func (c *checkpointer) release() {
 	if c.table != nil && c.table.Err() != nil || !c.Source.Leads() {
 		c.drop()
+	} else if c.isAhead() {
+		c.restore()
 	}
 }
 
@@ -252,7 +270,7 @@ func (c *checkpointer) isFull() bool { return c.table != nil && c.table.Full() }
 // one is due or the state has grown.
 func (c *checkpointer) mayAdvance() bool {
 	w := c.commit
-	if c.table == nil || w.Repeating() || w.Unverified() != nil || w.Next() <= c.local.Load().Position {
+	if !c.isAhead() || w.Repeating() || w.Unverified() != nil {
 		return false // no checkpoint can precede the next results
 	}
 	size := c.table.Usage().Bytes
@@ -278,7 +296,7 @@ func (c *checkpointer) begin(s *commit.Segment) stateChanges {
 	}
 	run := &pipeline.State{Table: c.table, Begin: s.Begin, End: s.End, Held: s.Plan.Held}
 	run.NoOffers = c.commit.Repeating() // transform.Outputs.Check then remembers what it has refused
-	changes := stateChanges{state: run, local: c.local.Load().copy, bytesBefore: c.table.Usage().Bytes}
+	changes := stateChanges{state: run, local: c.local.copy, bytesBefore: c.table.Usage().Bytes}
 	c.table.SetLimit(int(changes.local.Share()))
 	return changes
 }

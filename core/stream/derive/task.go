@@ -59,6 +59,7 @@ type status struct {
 // process is the loop of a task: read, limit, transform, write, tick, save. It ends with an error or with ctx.
 func (t *task) process(ctx context.Context) error {
 	for ctx.Err() == nil {
+		t.state.lend(func() {})
 		if t.Meta.Held && !t.Meta.Follows && !t.commit.Repeating() { // no record of this version may follow the switch of a deployment
 			return t.hold(ctx)
 		}
@@ -140,6 +141,9 @@ func (t *task) advance(ctx context.Context, stop int64) (moved bool, err error) 
 
 // run resumes and processes until ctx ends. It retries after each failure that does not pause the derivation.
 func (t *task) run(ctx context.Context) {
+	t.state.local.take()
+	defer t.state.local.give()
+	defer t.state.restore()
 	defer t.commit.Release()
 	defer t.input.release()
 	defer t.gate.Release()
@@ -166,7 +170,7 @@ func (t *task) run(ctx context.Context) {
 			t.counts.known.Store(false)
 		}
 		t.logger.Log(ctx, level, "derivation failed; retrying", "error", err, "pause", retry.Delay())
-		retry.Wait(ctx.Done())
+		t.state.lend(func() { retry.Wait(ctx.Done()) })
 	}
 	if err := t.end(context.WithoutCancel(ctx)); err != nil && (t.Source.Leads() || !ledElsewhere(err)) {
 		t.logger.Warn("cannot save the position of a derivation; its last seconds of work will be repeated", "error", err)
@@ -218,8 +222,10 @@ func (t *task) rest(ctx context.Context) error {
 	}
 	t.clearFailure()
 	t.stopped.Store(!t.commit.Repeating() && t.commit.Unverified() == nil)
-	t.resumeWhenCorrected(ctx)
-	<-ctx.Done()
+	t.state.lend(func() {
+		t.resumeWhenCorrected(ctx)
+		<-ctx.Done()
+	})
 	return ctx.Err()
 }
 

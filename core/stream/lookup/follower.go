@@ -244,7 +244,7 @@ func (f *follower) apply(ctx context.Context, number int32, batch record.Batch, 
 		}
 		v.encoded = spelling
 		if err = f.put(key, &v); err == nil && f.rows.size >= flushBytes {
-			err = f.rows.flush(context.WithoutCancel(ctx)) // a slow write must not cost the whole copy
+			err = f.rows.flush(context.WithoutCancel(ctx)) // the end of a round must not cost the filter
 		}
 		if err != nil {
 			f.rows.fail(err)

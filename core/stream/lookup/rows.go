@@ -52,6 +52,7 @@ type rows struct {
 	pending map[string]entry // by stored key; nil deletes
 	size    int              // of pending, in bytes
 	key     []byte
+	entry   []byte // see latest
 }
 
 // storedKey appends the key of the cache and the store. Its first byte is below the store's upper bound.
@@ -108,13 +109,13 @@ func (r *rows) drop(why error) {
 	r.store.Drop()
 }
 
-// latest returns the entry of a key, including pending changes. It leaves the stored key in r.key.
+// latest returns the entry of a key, including pending changes, which is valid until the next call. It leaves the stored key in r.key.
 func (r *rows) latest(key []byte) (entry, error) {
 	r.key = r.storedKey(r.key[:0], key)
 	if e, changed := r.pending[string(r.key)]; changed {
 		return e, nil
 	}
-	return r.store.Get(r.key)
+	return r.get(r.key, &r.entry)
 }
 
 // put adds a record to the pending changes.
@@ -139,12 +140,14 @@ func (r *rows) flush(ctx context.Context) error {
 	if len(r.pending) == 0 {
 		return nil
 	}
-	batch := r.store.NewBatch()
-	for key, e := range r.pending {
-		r.key = append(r.key[:0], key...)
-		batch.Set(r.key, e)
-	}
-	if err := batch.Apply(ctx); err != nil {
+	err := r.store.Write(len(r.pending), func(yield func(key, value []byte) bool) {
+		for key, e := range r.pending {
+			if !yield([]byte(key), e) {
+				return
+			}
+		}
+	})
+	if err != nil {
 		return err
 	}
 	r.updateCache()

@@ -8,8 +8,11 @@ import (
 // buffer holds the changes of checkpoints that the database does not have yet. Unlike Pebble's memtable, a full one keeps only the last
 // value of a key, and nothing of a key that was added and deleted. The state of windows and joins thus rarely reaches the disk.
 //
-// A buffer is immutable. Its runs are in the order of their age, and each is more than twice as large as the next.
+// A buffer is immutable. Its runs are in the order of their age, and each is more than 1/mergeRatio as large as all later ones.
 type buffer []run
+
+// mergeRatio makes four runs of one size into one. A change is then copied half as often as if two were merged.
+const mergeRatio = 3
 
 func (b buffer) bytes() (size int64) {
 	for _, r := range b {
@@ -19,8 +22,10 @@ func (b buffer) bytes() (size int64) {
 }
 
 func (b buffer) get(key []byte) (value []byte, found bool) {
-	for _, r := range slices.Backward(b) {
-		if !r.keys.mayHave(key) {
+	hash := hashOf(key)
+	for i := range slices.Backward(b) {
+		r := &b[i]
+		if !r.keys.mayHave(hash) {
 			continue
 		}
 		if at, found := r.search(key); found {
@@ -30,23 +35,40 @@ func (b buffer) get(key []byte) (value []byte, found bool) {
 	return nil, false
 }
 
-// merge sorts further changes, and merges them with the runs that are not much larger, or with all if the buffer would
-// exceed a limit. It also returns the other runs. A deletion is kept only if one of those or the database may have its key.
+// merge sorts further changes, and merges them with the runs that have become too small, or with all if the buffer would exceed a
+// limit. It also returns the other runs. A deletion is kept only if one of those or the database may have its key.
 func (b buffer) merge(changes []change, limit int64, mayBeStored func(key []byte) bool) (older buffer, merged run, full bool) {
-	added := packed(sorted(changes))
-	n, size := len(b), added.size()
-	for full = b.bytes()+size > limit; n > 0 && (full || b[n-1].size() <= 2*size); n-- {
-		size += b[n-1].size()
+	changes = slices.DeleteFunc(sorted(changes), func(c change) bool { return !b.needs(&c, mayBeStored) })
+	added := packed(changes)
+	n, later := len(b), added.size()
+	full = b.bytes()+later > limit
+	for i := range slices.Backward(b) {
+		if full || mergeRatio*b[i].size() <= later {
+			n = i
+		}
+		later += b[i].size()
 	}
-	older, newer := slices.Clone(b[:n]), append(slices.Clone(b[n:]), added)
+	if older = slices.Clone(b[:n]); n == len(b) {
+		return older, added, full
+	}
+	newer := append(slices.Clone(b[n:]), added)
 	merged = newer.room()
 	rest := newer.cursor()
 	for c := rest.first(); c != nil; c = rest.after(c) {
-		if c.value != nil || mayBeStored(c.key) || slices.ContainsFunc(older, func(r run) bool { return r.keys.mayHave(c.key) }) {
+		if older.needs(c, mayBeStored) {
 			merged.add(*c)
 		}
 	}
 	return older, merged, full
+}
+
+// needs is false for the deletion of a key that neither the buffer nor the database has.
+func (b buffer) needs(c *change, mayBeStored func(key []byte) bool) bool {
+	if c.value != nil || mayBeStored(c.key) {
+		return true
+	}
+	hash := hashOf(c.key)
+	return slices.ContainsFunc(b, func(r run) bool { return r.keys.mayHave(hash) })
 }
 
 // room returns an empty run that can take all changes of the buffer.

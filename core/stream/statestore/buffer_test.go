@@ -9,25 +9,22 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/wasmill/wasmill/wasm/state"
 )
 
+// onDisk returns a table that has ceased to fit in memory, and has no values.
+func onDisk(c *Copy) *state.Table { return state.NewTable(c, state.Usage{Keys: 1}) }
+
 // saveCheckpoint takes the steps of a derivation's task, without the changelog.
 func saveCheckpoint(t *testing.T, c *Copy, table *state.Table) {
 	t.Helper()
-	table.Commit()
-	_, changes, err := c.Checkpoint(table, 0, time.UnixMilli(0))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(changes.Apply(t.Context()), c.RefreshFilter(t.Context(), table.Usage().Keys)); err != nil {
-		t.Fatal(err)
-	}
 	table.Checkpointed()
+	if err := errors.Join(table.Err(), c.RefreshFilter(t.Context(), table.Usage().Keys)); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // compareRange checks a scan that stops after limit entries, and the value of the key from.
@@ -55,7 +52,7 @@ func TestCopyEqualsItsLastCheckpoint(t *testing.T) {
 	const keys, prefix = 300, "m\x00k"
 	c, r := newCopy(t, vfs.NewMem()), rand.New(rand.NewPCG(1, 2))
 	c.store.budget.Tables = 0 // the least share
-	table, model, spills := state.NewTable(c, state.Usage{}), map[string][]byte{}, 0
+	table, model, spills := onDisk(c), map[string][]byte{}, 0
 	table.SetLimit(minShare)
 	name := func(n int) string { return fmt.Sprintf("%s%03d", prefix, n) }
 	for range 600 {
@@ -87,7 +84,7 @@ func TestCopyEqualsItsLastCheckpoint(t *testing.T) {
 
 func TestBatchReplacesAValueOfACheckpoint(t *testing.T) {
 	c := newCopy(t, vfs.NewMem())
-	table := state.NewTable(c, state.Usage{})
+	table := onDisk(c)
 	table.Stage("m").Put([]byte("a"), []byte("old"), 0)
 	saveCheckpoint(t, c, table)
 	batch := c.NewBatch()
@@ -104,7 +101,7 @@ func TestIdleCopiesStayWithinTheBudget(t *testing.T) {
 	store, total := c.store, int64(0)
 	store.budget.Tables = 16 << 20
 	for range 8 {
-		table := state.NewTable(c, state.Usage{})
+		table := onDisk(c)
 		for n := range c.Share() / 8192 {
 			table.Stage("m").Put(fmt.Append(nil, n), make([]byte, 6000), 0)
 		}
@@ -120,41 +117,33 @@ func TestIdleCopiesStayWithinTheBudget(t *testing.T) {
 	}
 }
 
-func TestSmallCopiesLeaveTheirShares(t *testing.T) {
+func TestATableMayGrowIntoWhatOthersLeave(t *testing.T) {
+	const mib = 1 << 20
 	large := newCopy(t, vfs.NewMem())
-	large.store.budget.Tables = 16 << 20
+	large.store.budget.Tables = 16 * mib
 	other, err := large.store.NewCopy()
 	if err != nil {
 		t.Fatal(err)
 	}
-	expect := func(step string, want ...int64) {
-		t.Helper()
-		if got := []int64{large.Share(), other.Share()}; !slices.Equal(got[:len(want)], want) {
-			t.Errorf("%s: the shares are %d, want %d", step, got, want)
+	for _, step := range []struct{ large, other, wantLarge, wantOther int64 }{
+		{0, 0, 8, 8}, {6, 1, 12, 8}, {20, 1, 31, 8}, {30, 8, 24, 8}, {12, 12, 20, 20},
+	} {
+		large.NoteTable(int(step.large * mib))
+		other.NoteTable(int(step.other * mib))
+		if got := []int64{large.Share() / mib, other.Share() / mib}; !slices.Equal(got, []int64{step.wantLarge, step.wantOther}) {
+			t.Errorf("%+v: the shares are %d MiB", step, got)
 		}
 	}
-	expect("new", 8<<20, 8<<20)
-	other.NoteTable(minShare - 1)
-	expect("small", 16<<20-minShare, 8<<20)
-	other.NoteTable(minShare)
-	expect("grown", 8<<20, 8<<20)
-	other.NoteTable(0)
 	other.Drop()
-	other.NoteTable(0)
-	expect("dropped", 16<<20)
-	for range 7 {
-		if other, err = large.store.NewCopy(); err != nil {
-			t.Fatal(err)
-		}
-		other.NoteTable(0)
+	if other.NoteTable(mib); large.Share() != 24*mib {
+		t.Errorf("after a drop, the share is %d", large.Share())
 	}
-	expect("many small ones", 4<<20, 2<<20)
 }
 
 func TestShortLivedKeysDoNotReachTheDatabase(t *testing.T) {
 	c := newCopy(t, vfs.NewMem())
 	c.store.budget.Tables = 0
-	table := state.NewTable(c, state.Usage{})
+	table := onDisk(c)
 	for n := range 20_000 {
 		table.Stage("m").Put(fmt.Append(nil, n), make([]byte, 100), 0)
 		table.Stage("m").Delete(fmt.Append(nil, n-500))
@@ -172,15 +161,15 @@ func TestShortLivedKeysDoNotReachTheDatabase(t *testing.T) {
 func TestReaderFindsAKeyWhileItMovesToTheDatabase(t *testing.T) {
 	c := newCopy(t, vfs.NewMem())
 	c.store.budget.Tables = 0
-	table, saved := state.NewTable(c, state.Usage{}), make(chan []byte)
+	table, saved := onDisk(c), make(chan []byte)
 	var reader sync.WaitGroup
 	defer reader.Wait()
 	defer close(saved)
 	reader.Go(func() {
 		for key := range saved {
 			for range 20 {
-				_, found := state.NewTable(c, state.Usage{}).Stage("m").Get(key)
-				if first, _, _ := state.NewTable(c, state.Usage{}).Stage("m").First(key, nil); !found || !bytes.Equal(first, key) {
+				_, found := onDisk(c).Stage("m").Get(key)
+				if first, _, _ := onDisk(c).Stage("m").First(key, nil); !found || !bytes.Equal(first, key) {
 					t.Errorf("key %s: found is %t, and a scan begins at %s", key, found, first)
 				}
 			}

@@ -46,25 +46,19 @@ func decodeMarker(b []byte) (Marker, error) {
 // builders keep the memory in which checkpoints are encoded.
 var builders = sync.Pool{New: func() any { return new(record.Builder) }}
 
-// Checkpoint returns the committed changes of a table as record batches for the changelog, and as a batch for the copy.
-// The table must not change before that batch is applied.
-func (c *Copy) Checkpoint(table *state.Table, position int64, now time.Time) (data []byte, local *Batch, err error) {
-	local = &Batch{copy: c, checkpoint: make([]change, 0, table.Changed())}
-	total := state.FramingBytes + markerBytes
-	for key, value := range table.BorrowChanges() {
-		local.checkpoint = append(local.checkpoint, change{key, value})
-		total += state.FramingBytes + len(key) + len(value)
-	}
+// Checkpoint returns the committed changes of a table as record batches for the changelog.
+func Checkpoint(table *state.Table, position int64, now time.Time) (data []byte, err error) {
+	total := table.CheckpointBytes() + state.FramingBytes + markerBytes
 	data = make([]byte, 0, total+(total/batchBytes+1)*record.HeaderSize)
 	w := builders.Get().(*record.Builder)
 	defer builders.Put(w)
 	w.Reset(record.BuilderOptions{})
 	size := 0
-	for _, changed := range local.checkpoint {
-		w.AppendRef(&record.Record{Timestamp: now.UnixMilli(), Key: changed.key, Value: changed.value})
-		if size += len(changed.key) + len(changed.value); size >= batchBytes {
+	for key, value := range table.BorrowChanges() {
+		w.AppendRef(&record.Record{Timestamp: now.UnixMilli(), Key: key, Value: value})
+		if size += len(key) + len(value); size >= batchBytes {
 			if data, err = w.Build(data); err != nil {
-				return nil, nil, err
+				return nil, err
 			}
 			w.Reset(record.BuilderOptions{})
 			size = 0
@@ -72,53 +66,78 @@ func (c *Copy) Checkpoint(table *state.Table, position int64, now time.Time) (da
 	}
 	marker := Marker{Position: position, Usage: table.Usage()}
 	w.Append(record.Record{Timestamp: now.UnixMilli(), Key: []byte(markerKey), Value: marker.encode()})
-	data, err = w.Build(data)
-	return data, local, err
+	return w.Build(data)
 }
 
 // Fetch reads a changelog partition from an offset. It returns the offset to continue at.
 type Fetch func(ctx context.Context, offset int64) (batches []byte, next int64, err error)
 
-// Load fills an empty copy from a whole changelog, which must reach the source offset position. It returns the last
-// marker. A position of -1 means that there is no checkpoint.
-func (c *Copy) Load(ctx context.Context, fetch Fetch, position int64) (Marker, error) {
-	decoder, marker := record.NewDecoder(record.StoredLimits()), Marker{Position: -1}
+// Load reads a whole changelog, which must reach the source offset position, into a table on top of an empty copy. It also returns
+// the position of the last checkpoint. A position of -1 means that there is none.
+func (c *Copy) Load(ctx context.Context, fetch Fetch, position int64) (_ *state.Table, reached int64, _ error) {
+	l := loader{copy: c, table: state.NewTable(c, state.Usage{}), decoder: record.NewDecoder(record.StoredLimits()), marker: Marker{Position: -1}}
 	at := int64(0)
 	for position >= 0 {
 		batches, next, err := fetch(ctx, at)
 		if err != nil {
-			return marker, err
+			return nil, 0, err
 		}
 		if next <= at {
 			break
 		}
-		local := c.NewBatch()
-		if err := local.replay(decoder, batches, &marker); err != nil {
-			return marker, errcode.New(errcode.CorruptMessage, "the changelog is unreadable after offset %d: %w", at, err).InStorage()
-		}
-		if err := local.Apply(ctx); err != nil {
-			return marker, err
+		if err := l.add(ctx, batches, at); err != nil {
+			return nil, 0, err
 		}
 		at = next
 	}
-	if marker.Position < position {
-		return marker, fmt.Errorf("the changelog ends at offset %d, before the checkpoint of source offset %d", at, position)
+	switch {
+	case l.marker.Position < position:
+		return nil, 0, fmt.Errorf("the changelog ends at offset %d, before the checkpoint of source offset %d", at, position)
+	case l.table.Complete():
+		return l.table, l.marker.Position, nil
 	}
-	return marker, c.RefreshFilter(ctx, marker.Usage.Keys)
+	c.NoteTable(0)
+	return state.NewTable(c, l.marker.Usage), l.marker.Position, c.RefreshFilter(ctx, l.marker.Usage.Keys)
 }
 
-func (b *Batch) replay(decoder *record.Decoder, batches []byte, marker *Marker) error {
+// loader fills a table while that is complete, and then its copy.
+type loader struct {
+	copy    *Copy
+	table   *state.Table
+	decoder *record.Decoder
+	marker  Marker // the last one
+}
+
+// add takes the batches of a changelog from an offset on.
+func (l *loader) add(ctx context.Context, batches []byte, offset int64) error {
+	set, apply := l.table.Load, func(context.Context) error {
+		l.copy.NoteTable(l.table.Held())
+		l.table.SetLimit(int(l.copy.Share()))
+		l.table.Checkpointed()
+		return l.table.Err()
+	}
+	if !l.table.Complete() { // the table would read each key from the copy
+		batch := l.copy.NewBatch()
+		set, apply = batch.Set, batch.Apply
+	}
+	if err := l.replay(batches, set); err != nil {
+		return errcode.New(errcode.CorruptMessage, "the changelog is unreadable after offset %d: %w", offset, err).InStorage()
+	}
+	return apply(ctx)
+}
+
+func (l *loader) replay(batches []byte, set func(key, value []byte)) error {
 	var records []record.Record
 	for batch, err := range record.All(batches) {
 		if err == nil {
-			records, err = decoder.Decode(batch, records[:0])
+			records, err = l.decoder.Decode(batch, records[:0])
 		}
 		for i := 0; i < len(records) && err == nil; i++ {
 			switch r := &records[i]; {
 			case string(r.Key) == markerKey:
-				*marker, err = decodeMarker(r.Value)
+				l.marker, err = decodeMarker(r.Value)
 			case state.Valid(r.Key, r.Value):
-				b.Set(r.Key, r.Value)
+				set(r.Key, r.Value)
 			default:
 				err = fmt.Errorf("the record at offset %d has an unknown format", batch.BaseOffset()+int64(r.OffsetDelta))
 			}

@@ -3,6 +3,7 @@ package statestore
 import (
 	"context"
 	"errors"
+	"iter"
 	"sync/atomic"
 )
 
@@ -13,32 +14,18 @@ type Copy struct {
 	filter atomic.Pointer[filter] // nil: the database may have any key
 	buffer atomic.Pointer[buffer] // never nil
 	size   atomic.Int64           // the buffer's part of Store.buffered
-	small  atomic.Bool            // it counts in Store.small
+	table  atomic.Int64           // the table's part of Store.tables
 
 	dropped atomic.Bool
 }
 
-// Share is the memory for the copy's state.Table. Its filter and its buffer share as much again. Small copies leave their
-// shares to the others, which take at most twice their own: an idle table keeps its memory when the small ones grow.
-func (c *Copy) Share() int64 {
-	own := c.store.share(0)
-	if c.small.Load() {
-		return own
-	}
-	return min(c.store.share(c.store.small.Load()), 2*own)
-}
+// Share is the memory for the copy's state.Table.
+func (c *Copy) Share() int64 { return c.store.share(c.table.Load()) }
 
-// NoteTable records the memory that the copy's table holds.
+// NoteTable records the memory that the copy's table holds. It must not be called concurrently with Drop.
 func (c *Copy) NoteTable(held int) {
-	c.setSmall(int64(held)+c.size.Load() < minShare && !c.dropped.Load())
-}
-
-func (c *Copy) setSmall(small bool) {
-	switch was := c.small.Swap(small); {
-	case small && !was:
-		c.store.small.Add(1)
-	case was && !small:
-		c.store.small.Add(-1)
+	if !c.dropped.Load() {
+		c.store.tables.Add(int64(held) - c.table.Swap(int64(held)))
 	}
 }
 
@@ -48,7 +35,7 @@ func (c *Copy) key(key string) []byte {
 
 func (c *Copy) mayBeStored(key []byte) bool {
 	f := c.filter.Load()
-	return f == nil || f.mayHave(key)
+	return f == nil || f.mayHave(hashOf(key))
 }
 
 // Get returns a value that stays valid and must not be modified, or nil.
@@ -86,7 +73,8 @@ func (c *Copy) scanStored(from, to string, visit func(key, value []byte) bool) e
 
 // addToBuffer also moves a full buffer to the database.
 func (c *Copy) addToBuffer(ctx context.Context, list []change) error {
-	old, limit := *c.buffer.Load(), min(c.Share()-c.filter.Load().bytes(), maxBufferBytes)
+	old, share := *c.buffer.Load(), c.store.share(c.size.Load())
+	limit := min(share-c.filter.Load().bytes(), maxBufferBytes)
 	b, merged, full := old.merge(list, limit, c.mayBeStored)
 	size := b.bytes() + merged.size()
 	if full { // a buffer that stayed nearly full would be merged at each checkpoint
@@ -145,18 +133,26 @@ func (c *Copy) replaceBuffer(ctx context.Context, runs buffer) error {
 	return nil
 }
 
-// Batch collects changes of a copy. A copy has one writer at a time.
-type Batch struct {
-	copy       *Copy
-	batch      changes // nil for a checkpoint
-	key        []byte
-	checkpoint []change // for the buffer; they are borrowed from a state.Table
+// Write implements state.Base. It is atomic. A copy has one writer at a time, and must be dropped after an error.
+func (c *Copy) Write(count int, changes iter.Seq2[[]byte, []byte]) error {
+	list := make([]change, 0, count)
+	for key, value := range changes {
+		list = append(list, change{key, value})
+	}
+	return c.addToBuffer(context.Background(), list) // a slow write must not cost the whole copy
 }
 
-// NewBatch returns an empty batch. It bypasses the buffer.
+// Batch collects changes of a copy that bypass its buffer.
+type Batch struct {
+	copy  *Copy
+	batch changes
+	key   []byte
+}
+
+// NewBatch returns an empty batch.
 func (c *Copy) NewBatch() *Batch { return &Batch{copy: c, batch: c.store.db.newChanges(0)} }
 
-// Set copies a change into a result of NewBatch. A nil value deletes.
+// Set copies a change into the batch. A nil value deletes.
 func (b *Batch) Set(key, value []byte) {
 	b.key = append(append(b.key[:0], b.copy.prefix...), key...)
 	f := b.copy.filter.Load()
@@ -173,9 +169,6 @@ func (b *Batch) Set(key, value []byte) {
 
 // Apply writes the changes atomically. After an error the copy must be dropped.
 func (b *Batch) Apply(ctx context.Context) error {
-	if b.batch == nil {
-		return b.copy.addToBuffer(ctx, b.checkpoint)
-	}
 	if err := b.copy.emptyBuffer(ctx); err != nil { // its older changes would hide those of the batch
 		return err
 	}
@@ -189,8 +182,8 @@ func (b *Batch) write(ctx context.Context) error {
 // Drop deletes the copy in the background. It must not be called concurrently with Store.Close.
 func (c *Copy) Drop() {
 	s := c.store
+	c.NoteTable(0)
 	c.dropped.Store(true)
-	c.setSmall(false)
 	s.live.Add(-1)
 	c.countBuffer(0)
 	s.drops.Go(func() {

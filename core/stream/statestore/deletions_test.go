@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/wasmill/wasmill/wasm/state"
 )
 
 // Stretches of deleted keys, around the length of a range, alternate with keys that stay, change or are new.
@@ -17,7 +15,7 @@ func TestDeletingAdjacentKeysKeepsAllOthers(t *testing.T) {
 		c, r := newCopy(t, vfs.NewMem()), rand.New(rand.NewPCG(seed, 1))
 		ranges := 0
 		c.store.db = countedRanges{c.store.db, &ranges}
-		table, model := state.NewTable(c, state.Usage{}), map[string][]byte{}
+		table, model := onDisk(c), map[string][]byte{}
 		change := func(key string, value []byte) {
 			s := table.Stage("m")
 			if s.Begin(0); value == nil {

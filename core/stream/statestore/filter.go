@@ -50,8 +50,9 @@ func (f *filter) noteDeleted(keys int) {
 	}
 }
 
-func (f *filter) locate(key []byte) (word *atomic.Uint64, mask uint64) {
-	hash := maphash.Bytes(filterSeed, key)
+func hashOf(key []byte) uint64 { return maphash.Bytes(filterSeed, key) }
+
+func (f *filter) locate(hash uint64) (word *atomic.Uint64, mask uint64) {
 	index, _ := bits.Mul64(hash, uint64(len(f.words)))
 	for i := range 5 {
 		mask |= 1 << (hash >> (6 * i) & 63)
@@ -60,19 +61,20 @@ func (f *filter) locate(key []byte) (word *atomic.Uint64, mask uint64) {
 }
 
 func (f *filter) add(key []byte) {
-	word, mask := f.locate(key)
+	word, mask := f.locate(hashOf(key))
 	word.Or(mask)
 }
 
-func (f *filter) mayHave(key []byte) bool {
-	word, mask := f.locate(key)
+// mayHave takes the hashOf a key.
+func (f *filter) mayHave(hash uint64) bool {
+	word, mask := f.locate(hash)
 	return word.Load()&mask == mask
 }
 
 // RefreshFilter speeds up the lookup of absent keys in a copy that has this many keys. It scans the copy each time the
 // number of keys that were added has doubled. It must not be called while a Batch is unapplied.
 func (c *Copy) RefreshFilter(ctx context.Context, keys int64) error {
-	share := c.Share()
+	share := c.store.evenShare()
 	if f := c.filter.Load(); f != nil && keys+f.deleted <= f.capacity && f.bytes() <= 2*share {
 		return nil
 	}

@@ -29,10 +29,10 @@ func TestFilterFollowsAddedAndDeletedKeys(t *testing.T) {
 		}
 		f, passed := c.filter.Load(), 0
 		for n := max(end-window, 0); n < end; n++ {
-			if !f.mayHave(key(n)) {
+			if !f.mayHave(hashOf(key(n))) {
 				t.Fatalf("the filter lacks key %d of %d", n, end)
 			}
-			if f.mayHave(key(-1 - n)) {
+			if f.mayHave(hashOf(key(-1 - n))) {
 				passed++
 			}
 		}

@@ -1,5 +1,5 @@
 // Package statestore keeps the state of derivations. A changelog partition is the durable, replicated form. A broker
-// has a local copy, in Pebble, for each source partition that it leads; copies are discarded at startup.
+// has a local copy, in Pebble, of each state that it leads and that does not fit in memory; copies are discarded at startup.
 package statestore
 
 import (
@@ -46,7 +46,7 @@ type changes interface {
 // Budget divides the memory of a Store, in bytes.
 type Budget struct {
 	Database int64
-	// Tables is for the tables of all copies. Their filters and buffers get as much again.
+	// Tables is for the tables of all copies. Their filters and buffers get as much again, which tables may use meanwhile.
 	Tables int64
 }
 
@@ -65,13 +65,12 @@ type Store struct {
 	dir    string
 	budget Budget
 	live   atomic.Int64 // copies that were not dropped
-	small  atomic.Int64 // those of them that need less than minShare
 	disk   *patientFS
 	logger *slog.Logger
 	writer chan struct{} // held during a write
 	drops  sync.WaitGroup
 
-	buffered atomic.Int64 // the size of the buffers of all copies that were not dropped
+	tables, buffered atomic.Int64 // the size of the tables and of the buffers of all copies that were not dropped
 
 	mu     sync.RWMutex // covers closed; held for reading while db is in use
 	closed bool
@@ -96,9 +95,14 @@ func newStore(fs vfs.FS, dir string, budget Budget, logger *slog.Logger) *Store 
 	return &Store{dir: dir, budget: budget, disk: newPatientFS(fs), logger: logger, writer: make(chan struct{}, 1)}
 }
 
-// share divides the memory for tables among the copies, apart from some that need at most minShare.
-func (s *Store) share(small int64) int64 {
-	return max((s.budget.Tables-small*minShare)/max(s.live.Load()-small, 1), minShare)
+// evenShare divides the memory for tables among the copies.
+func (s *Store) evenShare() int64 { return max(s.budget.Tables/max(s.live.Load(), 1), minShare) }
+
+// share returns the limit of a table or a buffer that has a size. It may exceed the even share by what all others leave, but at most
+// double at a time, because they may grow at the same time.
+func (s *Store) share(size int64) int64 {
+	free := 2*s.budget.Tables - s.tables.Load() - s.buffered.Load()
+	return max(s.evenShare(), size+min(size, free))
 }
 
 // NewCopy returns an empty copy, which the caller must Drop.

@@ -49,7 +49,7 @@ func exampleCheckpoint(t testing.TB) []byte {
 	s.Delete([]byte("never stored"))
 	s.SetTimer([]byte("a"), 48)
 	s.Flush()
-	data, _, err := c.Checkpoint(table, 7, time.UnixMilli(0))
+	data, err := Checkpoint(table, 7, time.UnixMilli(0))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,12 +73,52 @@ func TestCheckpointFormat(t *testing.T) {
 		t.Fatalf("records %q, %v; want %q", got, err, want)
 	}
 	c := newCopy(t, vfs.NewMem())
-	marker, err := c.Load(t.Context(), fetchOnce(data), 7)
-	if value, _ := state.NewTable(c, marker.Usage).Stage("m").Get([]byte("b")); err != nil || string(value) != "2" {
-		t.Errorf("loaded %q, %v", value, err)
+	table, position, err := c.Load(t.Context(), fetchOnce(data), 7)
+	if err != nil {
+		t.Fatal(err)
 	}
-	if _, err := c.Load(t.Context(), fetchOnce(data), 8); err == nil || !strings.Contains(err.Error(), "ends at") {
+	if value, _ := table.Stage("m").Get([]byte("b")); position != 7 || string(value) != "2" {
+		t.Errorf("loaded %q at %d", value, position)
+	}
+	if _, _, err := c.Load(t.Context(), fetchOnce(data), 8); err == nil || !strings.Contains(err.Error(), "ends at") {
 		t.Errorf("a changelog without its last checkpoint: %v", err)
+	}
+}
+
+// A state is in memory after a restart if it fits, although it is larger than an even share.
+func TestLoadUsesTheDiskOnlyForAStateThatDoesNotFit(t *testing.T) {
+	const checkpoints, keys, valueBytes = 40, 100, 1000
+	source := state.NewTable(nil, state.Usage{})
+	var log [][]byte
+	for n := range checkpoints {
+		for k := range keys {
+			source.Stage("m").Put(fmt.Append(nil, n*keys+k), make([]byte, valueBytes), 0)
+		}
+		source.Stage("m").Delete(fmt.Append(nil, n/2))
+		data, err := Checkpoint(source, int64(n), time.UnixMilli(0))
+		if log = append(log, data); err != nil {
+			t.Fatal(err)
+		}
+		source.Checkpointed()
+	}
+	fetch := func(_ context.Context, at int64) ([]byte, int64, error) {
+		return log[min(at, checkpoints-1)], min(at+1, checkpoints), nil
+	}
+	for budget, fits := range map[int64]bool{4 << 20: true, 1 << 20: false} {
+		c := newCopy(t, vfs.NewMem())
+		c.store.budget.Tables = budget
+		table, position, err := c.Load(t.Context(), fetch, checkpoints-1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if table.Complete() != fits || table.Usage() != source.Usage() || position != checkpoints-1 || int64(table.Held()) > 2*budget {
+			t.Errorf("with %d bytes, complete is %t, and it holds %d bytes for %+v at %d", budget, table.Complete(), table.Held(), table.Usage(), position)
+		}
+		for k := range checkpoints * keys {
+			if value, found := table.Stage("m").Get(fmt.Append(nil, k)); found != (k >= checkpoints/2) || found && len(value) != valueBytes {
+				t.Fatalf("with %d bytes, key %d has %d bytes; found: %t", budget, k, len(value), found)
+			}
+		}
 	}
 }
 
@@ -98,13 +138,14 @@ func FuzzLoad(f *testing.F) {
 		if err != nil || copyErr != nil {
 			t.Fatal(err, copyErr)
 		}
-		if _, err := c.Load(t.Context(), fetchOnce(data), 0); err != nil {
+		table, _, err := c.Load(t.Context(), fetchOnce(data), 0)
+		if err != nil {
 			if !errcode.Is(err, errcode.CorruptMessage) {
 				t.Fatal(err)
 			}
 			return
 		}
-		s := state.NewTable(c, state.Usage{}).Stage("m")
+		s := table.Stage("m")
 		s.First(nil, nil)
 		s.PopTimer()
 	})
