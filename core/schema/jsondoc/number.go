@@ -29,6 +29,9 @@ func CutInteger(text []byte) (negative bool, digits, rest []byte) {
 // Only a number that would need many zeros keeps an exponent.
 func AppendNumber(dst, text []byte) (_ []byte, ok bool) {
 	negative, whole, rest := CutInteger(text)
+	if len(rest) == 0 && len(whole) > 0 && len(whole) <= maxZeros && whole[0] != '0' {
+		return append(dst, text...), true
+	}
 	var fraction []byte
 	if len(rest) > 0 && rest[0] == '.' {
 		if fraction, rest = cutDigits(rest[1:]); len(fraction) == 0 {

@@ -99,6 +99,38 @@ func (s *Speller) Field() string { return string(s.field) }
 // Spell returns a key in the format, or else a spelling that depends only on its value. The result is valid until the next call.
 // A single field with another name than that of the format, or than Field, stays another key, as in a table. decoded is as in FormatOf.
 func (s *Speller) Spell(key []byte, decoded bool) []byte {
+	if s.isPlain(key) {
+		return key
+	}
+	return s.respell(key, decoded)
+}
+
+// isPlain recognizes the usual keys that respell would not change: those in the format, with whole numbers and simple strings.
+func (s *Speller) isPlain(key []byte) bool {
+	const maxDigits = 20
+	rest := key
+	for _, slot := range s.slots {
+		value, found := bytes.CutPrefix(rest, slot.before)
+		switch {
+		case !found || len(value) == 0:
+			return false
+		case slot.quoted:
+			end := 1 + jsondoc.PlainPrefix(value[1:])
+			if text := value[1:end]; value[0] != '"' || !bytes.HasPrefix(value[end:], []byte(`"`)) || MayBeJSON(text) || len(OfText(text)) < len(text) {
+				return false
+			}
+			rest = value[end+1:]
+		default:
+			negative, digits, after := jsondoc.CutInteger(value)
+			if rest = after; negative || len(digits) == 0 || len(digits) > maxDigits {
+				return false
+			}
+		}
+	}
+	return len(s.slots) > 0 && len(key) <= maxBytes && MayBeJSON(key) && bytes.Equal(rest, s.end)
+}
+
+func (s *Speller) respell(key []byte, decoded bool) []byte {
 	k := s.normalizer.Normalize(key, nil)
 	switch foreign := k.Member != nil && !s.owns(k.Member, decoded); {
 	case foreign && (!utf8.Valid(k.Text) || !utf8.Valid(k.Member)):

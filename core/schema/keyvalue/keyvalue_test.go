@@ -2,7 +2,11 @@ package keyvalue
 
 import (
 	"encoding/json"
+	"fmt"
+	"maps"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 )
 
@@ -81,5 +85,36 @@ func TestFieldsWithDifferentNamesStayApartInEveryFormat(t *testing.T) {
 				t.Errorf("after %s, %s becomes %s, that of a user %s, and that of an order %s", first, value, plain, user, order)
 			}
 		}
+	}
+}
+
+// Each key is also tried with the fields of each format replaced by values that are nearly plain.
+func TestPlainKeysNeedNoRespelling(t *testing.T) {
+	values := []string{
+		`0`, `7`, `-0`, `-7`, `07`, `7.0`, `7e1`, strings.Repeat("9", 20), "1" + strings.Repeat("0", 70), `null`, `""`, `"a"`, `"7"`, `"07"`,
+		`"7.0"`, `"7.10"`, `" 7"`, `"a\n"`, `"\u0061"`, `"é"`, `"{}"`, `" [1]"`, `"\"a\""`, `"a`, `{"id":7}`,
+	}
+	keys := slices.Collect(maps.Keys(vectors(t)))
+	for _, shape := range []string{`%s`, `{"id":%s}`, `{"b":%s,"a":1}`, `{"a": "x", "b": %s}`, `{"schema":{"type":"struct"},"payload":{"id":%s}}`} {
+		for _, value := range values {
+			keys = append(keys, fmt.Sprintf(shape, value))
+		}
+	}
+	plain := 0
+	for _, first := range keys {
+		for _, decoded := range []bool{false, true} {
+			s := NewSpeller(FormatOf([]byte(first), decoded), "")
+			for _, key := range keys {
+				if !s.isPlain([]byte(key)) {
+					continue
+				}
+				if plain++; string(s.respell([]byte(key), decoded)) != key {
+					t.Errorf("in the format of %s, %s counts as plain, but is spelled %s", first, key, s.respell([]byte(key), decoded))
+				}
+			}
+		}
+	}
+	if plain < len(keys) {
+		t.Errorf("only %d keys are plain", plain)
 	}
 }
