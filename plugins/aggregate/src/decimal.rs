@@ -10,14 +10,30 @@ const INVERSE: u64 = 0xc177_3b91_fac1_0669;
 /// Reads a JSON number. `None` if it has more than 18 places or is above 1.7e20.
 #[inline(always)]
 pub fn parse(number: &[u8]) -> Option<i128> {
-    digits::whole(number).map(from_whole).or_else(|| parse_any(number))
+    digits::whole(number).map(from_whole).or_else(|| parse_short(number)).or_else(|| parse_any(number))
+}
+
+/// Reads a number without an exponent whose digits fit in 64 bits, such as a price.
+#[inline(never)]
+fn parse_short(number: &[u8]) -> Option<i128> {
+    let unsigned = number.strip_prefix(b"-").unwrap_or(number);
+    if unsigned.len() > 19 {
+        return None;
+    }
+    let (mut digits, mut places) = (0u64, 0);
+    for (i, &c) in unsigned.iter().enumerate() {
+        match c {
+            b'0'..=b'9' => digits = digits * 10 + u64::from(c - b'0'),
+            b'.' => places = unsigned.len() - 1 - i,
+            _ => return None,
+        }
+    }
+    let n = product(digits, float::power(PLACES as u32 - places as u32) as u64);
+    Some(if unsigned.len() < number.len() { -n } else { n })
 }
 
 #[inline(never)]
 fn parse_any(number: &[u8]) -> Option<i128> {
-    if number.len() <= 18 && number.iter().all(u8::is_ascii_digit) {
-        return Some(from_whole(digits::parse(number)));
-    }
     let text = std::str::from_utf8(number).ok()?;
     let (digits, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
     let digits = digits.trim_start_matches('-');
@@ -38,14 +54,19 @@ fn parse_any(number: &[u8]) -> Option<i128> {
     (n < i128::MAX).then_some(if text.starts_with('-') { -n } else { n })
 }
 
-/// Multiplies in halves, because a guest needs a call for a product of 128 bits.
 #[inline(always)]
 pub fn from_whole(n: u64) -> i128 {
+    product(n, ONE as u64)
+}
+
+/// Multiplies in halves, because a guest needs a call for a product of 128 bits. `factor` is at most `ONE`.
+#[inline(always)]
+fn product(n: u64, factor: u64) -> i128 {
     let halves = |n: u64| (n >> 32, n & 0xffff_ffff);
-    let ((a, b), (c, d)) = (halves(n), halves(ONE as u64));
+    let ((a, b), (c, d)) = (halves(n), halves(factor));
     let middle = a * d + ((b * d) >> 32);
     let high = a * c + (middle >> 32) + ((b * c + (middle & 0xffff_ffff)) >> 32);
-    i128::from(high) << 64 | i128::from(n.wrapping_mul(ONE as u64))
+    i128::from(high) << 64 | i128::from(n.wrapping_mul(factor))
 }
 
 /// The inverse of `from_whole`. It spares whole numbers a slow division.

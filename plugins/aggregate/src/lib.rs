@@ -165,9 +165,8 @@ impl Transform for Aggregate {
         if r.is_timer() {
             return self.fire(r.key().unwrap_or_default(), r.timestamp(), out);
         }
-        let Some(value) = r.value() else { return };
-        let now = if self.uses_time { state::time() } else { 0 };
-        let outcome = self.add(r, value, now, out);
+        let now = if self.uses_time && r.value().is_some() { state::time() } else { 0 };
+        let Some(outcome) = self.apply(r, now, out) else { return };
         self.finish();
         match outcome {
             Ok(Outcome::Added) => (),
@@ -182,7 +181,7 @@ impl Bulk for Aggregate {
     #[inline(always)]
     fn take(&mut self, r: &Record, time: i64, out: &mut Output) -> bool {
         let now = if self.uses_time { time } else { 0 };
-        matches!(r.value().map(|value| self.add(r, value, now, out)), Some(Ok(Outcome::Added)))
+        matches!(self.apply(r, now, out), Some(Ok(Outcome::Added)))
     }
 
     #[inline(always)]
@@ -198,7 +197,16 @@ impl Bulk for Aggregate {
 }
 
 impl Aggregate {
-    /// `finish` must follow, to store the totals.
+    /// Returns `None` for a tombstone that has no effect. Otherwise `finish` must follow, to store the totals.
+    #[inline(always)]
+    fn apply(&mut self, r: &Record, now: i64, out: &mut Output) -> Option<Result<Outcome, Refusal>> {
+        match (r.value(), &mut self.active) {
+            (Some(value), _) => Some(self.add(r, value, now, out)),
+            (None, Active::Rows(rows)) => rows.answer(r, out).map(Ok),
+            (None, _) => None,
+        }
+    }
+
     #[inline(always)]
     fn add(&mut self, r: &Record, value: &[u8], now: i64, out: &mut Output) -> Result<Outcome, Refusal> {
         let group = self.identity.spelled(r).map_err(|why| self.identity.explain(why))?;

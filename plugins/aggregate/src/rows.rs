@@ -3,6 +3,9 @@
 //! The broker sets "rows", and marks each record with the header `+` or `-`. Results and state depend only on the
 //! records that have been added and not taken back. A fixed window is a part of the group, and never closes.
 //!
+//! If the mark has a value, a group outside a ranking gets a notice instead of its result, which is costly to render: a
+//! tombstone with the header `?`. The broker returns that header when it wants the result.
+//!
 //! | Key | Content |
 //! |---|---|
 //! | `GROUP`, the result's key as `bytes`, or its SHA-256 if it is long | A `Group` |
@@ -27,6 +30,8 @@ use wasmill::{Emission, Output, Part, Record, state};
 const GROUP: u8 = b'g';
 const HASHED_GROUP: u8 = b'h';
 const RANKING: u8 = b'r';
+/// Its value has the bounds of the window as two `time`s, if there are windows, and then the group.
+const NOTICE: &[u8] = b"?";
 /// A longer key would be repeated in each of the group's entries.
 const MAX_PLAIN_KEY: usize = 128;
 /// What a call has read and added is stored once it exceeds this size.
@@ -96,23 +101,32 @@ impl Rows {
     /// The groups stay open until `finish`. After a rejection, the broker undoes what that stores.
     #[inline(never)]
     pub fn apply(&mut self, group: &[u8], r: &Record, input: &Input, out: &mut Output) -> Outcome {
-        let change = match r.headers().next() {
-            Some((b"+", _)) => Change::Add,
-            Some((b"-", _)) => Change::TakeBack,
+        let (change, value) = match r.headers().next() {
+            Some((b"+", value)) => (Change::Add, value),
+            Some((b"-", value)) => (Change::TakeBack, value),
             _ => return Outcome::Rejected(CODE_PAUSE, UNMARKED),
         };
-        let applied = match &self.grid {
-            None => self.update(group, None, change, input, out),
-            Some(grid) => grid.around(input.at).try_for_each(|w| self.update(group, Some(w), change, input, out)),
-        };
-        applied.map_or_else(|fault| Outcome::Rejected(CODE_PAUSE, fault), |()| Outcome::Added)
+        let mark = (change, value.is_some_and(|value| !value.is_empty()));
+        outcome(match &self.grid {
+            None => self.update(group, None, mark, input, out),
+            Some(grid) => grid.around(input.at).try_for_each(|w| self.update(group, Some(w), mark, input, out)),
+        })
+    }
+
+    /// Emits the result that a record without a value asks for. Returns `None` unless it has the header of a notice.
+    #[inline(never)]
+    pub fn answer(&mut self, r: &Record, out: &mut Output) -> Option<Outcome> {
+        let (NOTICE, Some(notice)) = r.headers().next()? else { return None };
+        let mut notice = Reader(notice);
+        let bounds = self.grid.as_ref().map(|_| (notice.time(), notice.time()));
+        Some(outcome(self.open(notice.0, bounds).map(|index| self.emit(index, bounds, None, out))))
     }
 
     fn update(
         &mut self,
         group: &[u8],
         bounds: Bounds,
-        change: Change,
+        (change, is_lazy): (Change, bool),
         input: &Input,
         out: &mut Output,
     ) -> Result<(), Fault> {
@@ -128,8 +142,22 @@ impl Rows {
             let after = self.place(index, group);
             return self.rank(group, bounds, (before, after), out);
         }
-        self.emit(index, bounds, None, out);
+        if is_lazy {
+            self.notify(index, group, bounds, out);
+        } else {
+            self.emit(index, bounds, None, out);
+        }
         Ok(())
+    }
+
+    fn notify(&mut self, index: usize, group: &[u8], bounds: Bounds, out: &mut Output) {
+        self.value.clear();
+        if let Some((start, end)) = bounds {
+            self.value.time(start).time(end);
+        }
+        self.value.extend_from_slice(group);
+        let (key, headers) = (Part::Bytes(&self.groups.value(index).name), [(NOTICE, Some(&self.value[..]))]);
+        out.emit(&Emission { key, value: Part::Null, headers: Some(&headers), ..Default::default() });
     }
 
     /// Emits a group's result, which is null if the group is empty.
@@ -255,6 +283,10 @@ impl Rows {
         }
         self.open_bytes = 0;
     }
+}
+
+fn outcome(applied: Result<(), Fault>) -> Outcome {
+    applied.map_or_else(|fault| Outcome::Rejected(CODE_PAUSE, fault), |()| Outcome::Added)
 }
 
 /// The best groups with their ranks.
