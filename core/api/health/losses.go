@@ -83,7 +83,7 @@ func (r *report) examineLate(ctx context.Context, s Source, p problem, d api.Der
 		noun, purged = "topics", "TOPIC"
 	}
 	r.warn(p, fmt.Sprintf("its results lack %s; see the dead-letter %s %s", plural(late, "late record"), noun, strings.Join(topics, ", ")),
-		fmt.Sprintf(`To count such records, raise "grace" and replay the derivation. `+
+		fmt.Sprintf(`To count such records, raise "grace" and rebuild the derivation. `+
 			"'wasmill topic purge %s --before latest' deletes the dead letters and ends this problem.", purged))
 }
 
