@@ -45,6 +45,8 @@ type RowGrouping struct {
 	RekeysTotals bool `json:"rekeys_totals,omitempty"`
 	// Scattered means that a key of a source can be in several partitions.
 	Scattered bool `json:"scattered,omitempty"`
+	// Members, unless empty, are the only top-level members that the state keeps of a row that has looked up a table.
+	Members []string `json:"members,omitempty"`
 }
 
 // NeedsRebuild reports whether an error refuses a change of a derivation that a rebuild can make.
@@ -98,7 +100,7 @@ func (c PutDerivation) group(next *Image, old, d *Derivation, current []Stage) e
 	if err := c.checkInPlace(old, d); err != nil {
 		return err
 	}
-	d.Rows.Scattered, d.PassesTime = old.Rows.Scattered, old.PassesTime
+	d.Rows.Scattered, d.Rows.Members, d.PassesTime = old.Rows.Scattered, old.Rows.Members, old.PassesTime
 	d.KeySchema, d.KeyFormat, d.KeyField = old.KeySchema, old.KeyFormat, old.KeyField
 	if d.Strays, d.RuledOut = old.Strays, old.RuledOut; old.Shuffle != nil {
 		d.Shuffle = new(*old.Shuffle)
@@ -152,9 +154,12 @@ func (c PutDerivation) checkInPlace(old, d *Derivation) error {
 		return refuseInPlace(d.Name, "it reads rows, and the new stages would not apply to those that it has read")
 	}
 	was, is := *old.Rows, *d.Rows
-	was.Stage, was.Scattered = is.Stage, is.Scattered
-	if was != is {
+	if was.By != is.By || was.KeepsKeys != is.KeepsKeys || was.RekeysTotals != is.RekeysTotals {
 		return refuseInPlace(d.Name, "it reads rows, and the new stages need another partitioning of its state")
+	}
+	isMissing := func(member string) bool { return !slices.Contains(was.Members, member) }
+	if len(was.Members) > 0 && (len(is.Members) == 0 || slices.ContainsFunc(is.Members, isMissing)) {
+		return refuseInPlace(d.Name, "it reads rows, and the new stages need fields that it has not kept of them")
 	}
 	sameTotals := func(a, b Stage) bool { return a.StateName == b.StateName && sameJSON(a.Config, b.Config) }
 	if !slices.EqualFunc(statefulStages(old.Stages), statefulStages(d.Stages), sameTotals) {

@@ -145,3 +145,24 @@ func TestEventsCanBeAcceptedButNotLeftInPlace(t *testing.T) {
 		t.Errorf("after naming events: %+v", d)
 	}
 }
+
+func TestNewStagesOfAJoinNeedTheMembersThatItHasKept(t *testing.T) {
+	keeping := func(members ...string) PutDerivation {
+		g := byCountry
+		g.Members = members
+		return sumOfRows(g)
+	}
+	for _, c := range []struct {
+		old, next PutDerivation
+		inPlace   bool
+	}{
+		{keeping("a", "b"), keeping("a"), true}, {keeping(), keeping("a"), true},
+		{keeping("a"), keeping("a", "b"), false}, {keeping("a"), keeping(), false},
+	} {
+		c.next.Mixed, c.next.Stages[0].Config = true, []byte(`{"a":1}`)
+		_, r, err := Apply(withRowTopics(t, 2, c.old), Entry{At: time.Unix(1, 0), Command: c.next})
+		if c.inPlace && (err != nil || !reflect.DeepEqual(r.Derivation.Rows.Members, c.old.Rows.Members)) || !c.inPlace && !NeedsRebuild(err) {
+			t.Errorf("from %q to %q: %+v, %v", c.old.Rows.Members, c.next.Rows.Members, r.Derivation, err)
+		}
+	}
+}

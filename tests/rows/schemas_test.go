@@ -257,3 +257,25 @@ func TestARebuildChangesTheSpellingOfKeys(t *testing.T) {
 		t.Errorf("%d spellings have a value", len(rows))
 	}
 }
+
+// The state keeps only the members that the stages read, which a rename must not hide.
+func TestRowsOfPlainJSONFollowRenamedFields(t *testing.T) {
+	s := newSite(t, 1, "pass", "lookup", "aggregate", "compute")
+	order := s.register(sr.TypeAvro, "typed-value", "customer", "amount")
+	s.table("typed", 2)
+	s.table("orders", 2)
+	s.table("customers", 1)
+	plain := stage("pass", `{}`)
+	plain.Encode = "json"
+	harness.Must(s.c.PutDerivation(t.Context(), "orders", client.DerivationSpec{Topic: "typed", Output: "orders", Stages: []client.Stage{plain}}))(t)
+	s.derive("per-region", from("orders", addRegion, sumBy("value.region"), onlySum), 1)
+	s.write("customers", row("1", `{"region":"north"}`))
+	s.write("typed", row("a", string(order(1, 10))))
+	order = s.register(sr.TypeAvro, "typed-value", "customer", "price<amount")
+	s.write("typed", row("b", string(order(1, 5))))
+	s.expect("per-region", map[string]any{"north": 15})
+	s.write("customers", row("1", `{"region":"south"}`))
+	s.expect("per-region", map[string]any{"south": 15})
+	s.write("typed", row("b", ""))
+	s.expect("per-region", map[string]any{"south": 10})
+}

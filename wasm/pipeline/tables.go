@@ -104,6 +104,9 @@ func (r *run) callsWithTables() error {
 	if hook := HookOf(r.ctx); hook != nil {
 		r.tables.source, r.tables.enter = hook.Wrap(s.index, live), hook.Enter
 	}
+	if r.tables.enter != nil && !s.stateful {
+		defer s.pool.Reserve(&r.use)()
+	}
 	r.call.Tables = &r.tables
 	defer func() { r.call.Tables, r.tables = nil, stageTables{} }()
 	if r.pipeline.place == abi.PlaceWrite {

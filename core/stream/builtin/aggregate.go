@@ -45,7 +45,7 @@ func aggregate(t *Traits, s settings) {
 		"threshold", "threshold_of", "gap", "max_length", "sliding", "subtotals", "rows")...)
 	aggregateFields(t, s)
 	t.IgnoresValues = len(t.Paths) == 0 && !t.UsesWholeValue && s["subtotals"] == nil
-	t.TotaledMembers = totaledMembers(t, s)
+	t.needs = totaledMembers(t, s)
 	moves := slices.Clone(t.Value.Moves)
 	for _, member := range []string{"start", "end", "count", "rank", "partial", "cut", "fields", "distinct", "subtotals"} {
 		moves = append(moves, schema.Move{To: []string{member}, Replaces: true})
@@ -53,19 +53,14 @@ func aggregate(t *Traits, s settings) {
 	t.Output = func(in, _ *schema.FieldTree) *schema.FieldTree { return in.Moved(schema.Mapping{Moves: moves}) }
 }
 
-// totaledMembers returns Traits.TotaledMembers. The whole value decides between equal timestamps for "first" and "last". Any member
+// totaledMembers returns the members on which the totals depend, or nil. The whole value decides between equal timestamps for "first" and "last". Any member
 // can make a value invalid, so the stage must not ignore such values: it would take back one that it has never added.
 func totaledMembers(t *Traits, s settings) []string {
 	isWhole := func(p schema.Path) bool { return p.Text == "value" }
 	if t.Undescribed || t.UsesWholeValue || slices.ContainsFunc(t.Paths, isWhole) || s.has("first") || s.has("last") || t.KeepsInvalid || t.Drops {
 		return nil
 	}
-	names := []string{}
-	for _, keys := range readingsOf(t.Paths) {
-		names = append(names, keys[0])
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return firstKeys(readingsOf(t.Paths))
 }
 
 // KeepFor returns the setting "keep" that covers a retention period. A negative one has no end.

@@ -122,7 +122,7 @@ func TestTotaledMembers(t *testing.T) {
 		`{"fields":["a"],"on_invalid":"drop"}`: nil,
 		`{"fields":["a"],"unknown":1}`:         nil,
 	} {
-		if got := Describe("aggregate", []byte(config)).TotaledMembers; !slices.Equal(got, want) || (got == nil) != (want == nil) {
+		if got := Describe("aggregate", []byte(config)).needs; !slices.Equal(got, want) || (got == nil) != (want == nil) {
 			t.Errorf("%s: the members are %#v, want %#v", config, got, want)
 		}
 	}

@@ -11,6 +11,9 @@ func compute(t *Traits, s settings) {
 	t.Role, t.SetsTimestamps, t.IgnoresValues = Conceals|AddsFields, s["timestamp"] != nil, true
 	t.TimeRule = s.valuesOf("timestamp")
 	t.Undescribed = !s.hasOnly("set", "remove", "value", "key", "headers", "timestamp", "max_ahead", "tombstones", "on_missing", "on_invalid")
+	if t.passesMembers = s["value"] == nil; !t.Undescribed {
+		t.needs = operandMembers(tokensOf(s, "key", "headers", "timestamp", "set", "value"))
+	}
 	t.Fields = s.paths("remove")
 	if t.ChangesKeys = s["key"] != nil; t.ChangesKeys {
 		t.Role |= SetsKeys

@@ -70,24 +70,12 @@ func comparedOperands(lex func(string) []string, condition string) map[string]bo
 	return compared
 }
 
-// testedMembers returns nil if a condition may depend on the whole value, or has a regular expression or a replacement,
-// whose cost has no useful bound.
-func testedMembers(tokens []string) (names []string) {
-	for _, t := range tokens {
-		if slices.Contains([]string{"matches", "extract", "replace", "replaceRegex"}, t) {
-			return nil
-		}
-		if !isValueOperand(t) {
-			continue
-		}
-		found := firstMember.FindStringSubmatch(t)
-		if found == nil {
-			return nil
-		}
-		names = append(names, found[1]+found[2]+found[3])
+// testedMembers returns the operandMembers of some tokens, or nil if those have a regular expression or a replacement, whose cost
+// has no useful bound.
+func testedMembers(tokens, members []string) []string {
+	isCostly := func(t string) bool { return slices.Contains([]string{"matches", "extract", "replace", "replaceRegex"}, t) }
+	if len(members) == 0 || slices.ContainsFunc(tokens, isCostly) {
+		return nil
 	}
-	return names
+	return members
 }
-
-// firstMember matches an operand whose first key is plain ASCII, or is in quotes and has no escapes.
-var firstMember = regexp.MustCompile(`^(?:value|\$)(?:\.([\w$@-]+)|\['([^'\\]*)'\]|\["([^"\\]*)"\])(?:$|[.\[])`)

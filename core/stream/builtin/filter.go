@@ -5,5 +5,7 @@ const Matcher = "filter"
 
 func filter(t *Traits, s settings) {
 	t.Role = Filters | OnlyFilters
-	t.members = testedMembers(t.test(tokens, s))
+	all := t.test(tokens, s)
+	t.needs, t.passesMembers = operandMembers(all), true
+	t.members = testedMembers(all, t.needs)
 }

@@ -14,10 +14,11 @@ func lookup(t *Traits, s settings) {
 				paths[i].Compares = true
 			}
 		}
-		t.Fields = t.Paths
-	} else { // the table decodes a whole key
-		t.compare(rootedPaths(texts(s["key"], true)...))
+		t.Fields, t.needs = t.Paths, operandMembers(tokensOf(s, "key"))
+	} else if paths := t.compare(rootedPaths(texts(s["key"], true)...)); !t.UsesWholeValue { // the table decodes a whole key
+		t.needs = firstKeys(readingsOf(paths))
 	}
+	t.passesMembers = true
 	t.IgnoresValues = len(t.Paths) == 0 && len(operandsOf(s["key"]).From) == 0 && s["into"] == nil && s["fields"] == nil
 
 	var into []string
@@ -27,10 +28,15 @@ func lookup(t *Traits, s settings) {
 	if t.Row.Moves = chosen(into, s); t.Row.Moves == nil && into != nil {
 		t.Row.Moves = []schema.Move{{To: into, From: schema.Stay.From}}
 	}
+	var copied [][]string
 	for _, move := range t.Row.Moves { // the added members replace those of the value
+		copied = append(copied, move.From...)
 		t.Value.Moves = append(t.Value.Moves, schema.Move{To: move.To[:1]})
 		if len(move.From[0]) > 0 {
 			t.RowPaths = append(t.RowPaths, schema.Path{Readings: move.From, Use: schema.Read})
 		}
+	}
+	if s["fields"] != nil && len(copied) > 0 || s["fields"] == nil && s["into"] == nil {
+		t.rowNeeds = firstKeys(copied)
 	}
 }

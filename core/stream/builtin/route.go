@@ -2,5 +2,6 @@ package builtin
 
 func route(t *Traits, s settings) {
 	t.Role = MayRoute | OnlyRoutes
-	t.members = testedMembers(t.test(tokens, s))
+	all := t.test(tokens, s)
+	t.members = testedMembers(all, operandMembers(all))
 }

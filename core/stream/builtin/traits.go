@@ -103,14 +103,14 @@ type Traits struct {
 	SuggestedGrace string
 	LateUnset      bool
 	PauseCode      uint16 // see pipeline.StageSpec
-	// TotaledMembers are the only top-level members of an object on which the totals of a stage that Aggregates depend. It is nil
-	// if they are unknown.
-	TotaledMembers []string
 	// StateConfig is the configuration of a stage with EmitsState, without the settings that only decide which further records
 	// it accepts. A paused derivation can need a change of those.
 	StateConfig []byte
 
 	lacksSecret bool // see NeedsSecret
+
+	needs, rowNeeds []string // see Needs and RowNeeds; nil if they are unknown
+	passesMembers   bool     // its output has the other members of its input
 
 	members   []string // see Members
 	selection []string // the entries of the settings that list fields; see within

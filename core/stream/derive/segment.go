@@ -110,6 +110,9 @@ func (s *segment) run(ctx context.Context, f partition.Fetched) (next int64, err
 	if t.commit.Repeating() && !s.substitutes { // no other version may take over these records, so they must not wait for one
 		ctx = serde.InRepetition(ctx)
 	}
+	if step := s.pipeline.Rows(); step != nil && step.MayCombine {
+		s.rows.Combines = s.EndAtPosition()
+	}
 	changes := t.state.begin(s.Segment)
 	defer func() { changes.end(err == nil) }()
 	if s.state = changes.state; s.state != nil {

@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/core/schema/keyvalue"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
@@ -60,10 +59,11 @@ func (r *run) send() {
 	for i := range r.rows {
 		c := &r.rows[i]
 		partitions = partitions[:0]
-		if r.position.Partitions == 1 {
-			partitions = append(partitions, 0)
-		} else {
+		if r.position.Partitions > 1 || r.OpenTables != nil {
 			partitions = r.noteSent(c, partitions)
+		}
+		if r.position.Partitions == 1 && len(r.position.Reruns) == 0 { // the version is new
+			partitions = append(partitions[:0], 0)
 		}
 		for _, partition := range partitions {
 			list := c.row
@@ -126,8 +126,8 @@ func (r *run) receive() error {
 		f := r.store.fields(r.in.Records[i].Value)
 		flags, first := f.byte(), len(p.results)
 		c := change{source: i, row: r.in.Records[i], origin: origin{id: f.id()}, final: flags&flagFinal != 0}
-		if flags&flagVersioned != 0 && !r.admit(&c, f.version()) {
-			continue
+		if c.versioned = flags&flagVersioned != 0; c.versioned {
+			c.origin.version = f.version()
 		}
 		for f.more() {
 			topic, partition, rec := f.bytes(), f.int(), f.record()
@@ -136,12 +136,20 @@ func (r *run) receive() error {
 		c.results = slices.Clip(p.results[first:])
 		r.rows = append(r.rows, c)
 	}
+	r.store.load(r.rows)
+	admitted := r.rows[:0]
+	for i := range r.rows {
+		if c := &r.rows[i]; !c.versioned || r.admit(c) {
+			admitted = append(admitted, *c)
+		}
+	}
+	r.rows = admitted
 	return r.store.err
 }
 
 // admit notes the next version of a row, unless a newer one has overtaken it. The records of one partition arrive in order.
-func (r *run) admit(c *change, next keyvalue.Version) bool {
-	e := r.store.entry(c)
+func (r *run) admit(c *change) bool {
+	e, next := r.store.entry(c), c.origin.version
 	if f := r.store.fields(e.sections[sectionVersion]); f.more() {
 		if last := f.version(); last.Partition != next.Partition && last.NewerThan(next) {
 			return false

@@ -25,34 +25,63 @@ var ErrNoTables = errors.New("the stage has no tables")
 
 // openTables opens the tables of each stage when they are first needed.
 type openTables struct {
-	step *Step
-	open map[int]Tables
+	step      *Step
+	open      []Tables // by stage
+	names     []string // see name
+	locations []uint64
 }
 
 func (o *openTables) of(ctx context.Context, stage int) (t Tables, err error) {
-	if t = o.open[stage]; t != nil {
-		return t, nil
+	if stage < len(o.open) && o.open[stage] != nil {
+		return o.open[stage], nil
 	}
 	if t, err = o.step.OpenTables(ctx, stage); err != nil {
 		return nil, &pipeline.AbortError{Err: err}
 	}
-	if o.open == nil {
-		o.open = map[int]Tables{}
+	for len(o.open) <= stage {
+		o.open = append(o.open, nil)
 	}
 	o.open[stage] = t
 	return t, nil
 }
 
+// name converts the name of a table without an allocation for each question.
+func (o *openTables) name(table []byte) string {
+	for _, name := range o.names {
+		if name == string(table) {
+			return name
+		}
+	}
+	o.names = append(o.names, string(table))
+	return o.names[len(o.names)-1]
+}
+
+// locate appends the stored form of a question's locations.
+func (o *openTables) locate(dst []byte, t Tables, q *question) (_ []byte, err error) {
+	o.locations, err = t.Locate(o.locations[:0], o.name(q.table), q.key)
+	for _, l := range o.locations {
+		dst = binary.BigEndian.AppendUint64(dst, l)
+	}
+	return dst, err
+}
+
 func (o *openTables) close() {
 	for _, t := range o.open {
-		t.Close()
+		if t != nil {
+			t.Close()
+		}
 	}
+}
+
+func aborts(err error) bool {
+	_, found := errors.AsType[*pipeline.AbortError](err)
+	return found
 }
 
 // question is one lookup of a row.
 type question struct {
 	stage     int
-	table     string
+	table     []byte
 	key       []byte
 	answer    uint64 // see hashOf
 	size      int    // of the answer
@@ -71,29 +100,28 @@ func hashOf(value []byte, found bool, err error) uint64 {
 }
 
 func (q *question) append(dst []byte) []byte {
-	dst = protowire.AppendBytes(protowire.AppendString(protowire.AppendVarint(dst, uint64(q.stage)), q.table), q.key)
+	dst = protowire.AppendBytes(protowire.AppendBytes(protowire.AppendVarint(dst, uint64(q.stage)), q.table), q.key)
 	return protowire.AppendBytes(protowire.AppendVarint(protowire.AppendFixed64(dst, q.answer), uint64(q.size)), q.locations)
 }
 
-func (f *fields) question() question {
-	return question{stage: int(f.uint()), table: string(f.bytes()), key: f.bytes(), answer: f.fixed(), size: int(f.uint()), locations: f.bytes()}
-}
-
-// locate appends the stored form of the question's locations.
-func (q *question) locate(dst []byte, t Tables) ([]byte, error) {
-	var few [2]uint64
-	locations, err := t.Locate(few[:0], q.table, q.key)
-	for _, l := range locations {
-		dst = binary.BigEndian.AppendUint64(dst, l)
+// questions yields those at the start of a sectionRow.
+func (f *fields) questions(yield func(question) bool) {
+	if !f.more() {
+		return
 	}
-	return dst, err
+	for n := f.uint(); n > 0 && *f.err == nil; n-- {
+		if !yield(question{stage: int(f.uint()), table: f.bytes(), key: f.bytes(), answer: f.fixed(), size: int(f.uint()), locations: f.bytes()}) {
+			return
+		}
+	}
 }
 
 // questions collects the lookups of one phase.
 type questions struct {
-	list   []askedQuestion
-	keys   []byte
-	source int // of the call at hand
+	list, sorted []askedQuestion
+	starts       []int  // see bySource
+	keys         []byte // and the names of the tables
+	source       int    // of the call at hand
 }
 
 type askedQuestion struct {
@@ -130,19 +158,38 @@ type observed struct {
 // Get implements abi.Tables.
 func (o observed) Get(table string, key []byte) (value []byte, found bool, err error) {
 	value, found, err = o.tables.Get(table, key)
-	if !errors.As(err, new(*pipeline.AbortError)) {
-		o.keys = append(o.keys, key...)
-		q := question{stage: o.stage, table: table, key: o.keys[len(o.keys)-len(key):], answer: hashOf(value, found, err), size: len(value)}
+	if !aborts(err) {
+		o.keys = append(append(o.keys, table...), key...)
+		both := o.keys[len(o.keys)-len(table)-len(key):]
+		q := question{stage: o.stage, table: both[:len(table)], key: both[len(table):], answer: hashOf(value, found, err), size: len(value)}
 		o.list = append(o.list, askedQuestion{q, o.source})
 	}
 	return value, found, err
 }
 
-// remember stores each row that has read a table, with its questions, and indexes it by their locations.
-func (r *run) remember(p *phase, changes []change) error {
-	asked, tables := p.asked.list, openTables{step: r.Step}
+// bySource returns the questions in the order of the phase's records, of which there are n. A counting sort is stable.
+func (qs *questions) bySource(n int) []askedQuestion {
+	qs.starts = slices.Grow(qs.starts[:0], n+1)[:n+1]
+	clear(qs.starts)
+	for i := range qs.list {
+		qs.starts[qs.list[i].source+1]++
+	}
+	for i := range n {
+		qs.starts[i+1] += qs.starts[i]
+	}
+	qs.sorted = slices.Grow(qs.sorted[:0], len(qs.list))[:len(qs.list)]
+	for _, q := range qs.list {
+		qs.sorted[qs.starts[q.source]] = q
+		qs.starts[q.source]++
+	}
+	return qs.sorted
+}
+
+// remember stores an excerpt of each row that has read a table, with its questions, and indexes it by their locations.
+func (r *run) remember(p *phase, changes []change, needed *Excerpt) error {
+	asked, tables := p.asked.bySource(len(p.records)), openTables{step: r.Step}
 	defer tables.close()
-	slices.SortStableFunc(asked, func(a, b askedQuestion) int { return a.source - b.source })
+	r.store.load(changes)
 	for i := range changes {
 		n := 0
 		for n < len(asked) && p.changes[asked[n].source] == i {
@@ -150,7 +197,7 @@ func (r *run) remember(p *phase, changes []change) error {
 		}
 		if c := &changes[i]; r.takes(c.source) && !c.void {
 			c.final = c.final && n == 0
-			if err := r.rememberRow(c, asked[:n], &tables); err != nil {
+			if err := r.rememberRow(c, asked[:n], &tables, needed); err != nil {
 				return err
 			}
 		}
@@ -159,14 +206,14 @@ func (r *run) remember(p *phase, changes []change) error {
 	return nil
 }
 
-func (r *run) rememberRow(c *change, asked []askedQuestion, tables *openTables) error {
+func (r *run) rememberRow(c *change, asked []askedQuestion, tables *openTables, needed *Excerpt) error {
 	for i := range asked {
 		q, from := &asked[i], len(r.bytes)
 		t, err := tables.of(r.ctx, q.stage)
 		if err != nil {
 			return err
 		}
-		if r.bytes, err = q.locate(r.bytes, t); err != nil {
+		if r.bytes, err = tables.locate(r.bytes, t, &q.question); err != nil {
 			return err
 		}
 		q.locations = r.keep(from)
@@ -177,65 +224,28 @@ func (r *run) rememberRow(c *change, asked []askedQuestion, tables *openTables) 
 		for i := range asked {
 			r.bytes = asked[i].append(r.bytes)
 		}
-		r.bytes = appendRecord(appendVersion(r.bytes, c.origin.version), &c.row)
+		row := c.row
+		row.Value = needed.Of(row.Value, &r.excerpt)
+		r.bytes = appendRecord(appendVersion(r.bytes, c.origin.version), &row)
 	}
 	e, next := r.store.entry(c), r.keep(from)
-	r.reindex(c.origin.id, e.sections[sectionRow], next)
+	r.store.reindex(c.origin.id, e.sections[sectionRow], next)
 	e.set(sectionRow, next)
 	return nil
 }
 
-// reindex changes the index from the locations of one sectionRow to those of another.
-func (r *run) reindex(row id, old, next []byte) {
-	s := &r.store
-	before, after := s.locationsOf(old), s.locationsOf(next)
-	for _, l := range before {
-		if _, stays := slices.BinarySearch(after, l); !stays {
-			s.delete(s.readerKey(l, row[:]))
-		}
-	}
-	for _, l := range after {
-		if _, was := slices.BinarySearch(before, l); !was {
-			s.put(s.readerKey(l, row[:]), nil)
-		}
-	}
-}
-
-func (s *store) readerKey(location uint64, row []byte) []byte {
-	var head [8]byte
-	binary.BigEndian.PutUint64(head[:], location)
-	return s.keyOf(prefixReader, head[:], row)
-}
-
-// questionsOf returns the questions of a sectionRow, and what follows them.
-func (s *store) questionsOf(section []byte) (list []question, rest fields) {
-	f := s.fields(section)
-	if f.more() {
-		for n := f.uint(); n > 0 && s.err == nil; n-- {
-			list = append(list, f.question())
-		}
-	}
-	return list, f
-}
-
-// locationsOf returns the sorted locations of a sectionRow.
-func (s *store) locationsOf(section []byte) (locations []uint64) {
-	list, _ := s.questionsOf(section)
-	for _, q := range list {
-		for b := q.locations; len(b) >= 8; b = b[8:] {
-			locations = append(locations, binary.BigEndian.Uint64(b))
-		}
-	}
-	slices.Sort(locations)
-	return slices.Compact(locations)
-}
-
 // recall makes a change of each row and group that a tick names. One that has been deleted since then is omitted.
 func (r *run) recall() {
-	for ids := r.store.fields(r.position.Reruns); ids.more() && r.takes(0); {
-		c := change{origin: origin{id: ids.id()}}
-		_, f := r.store.questionsOf(r.store.entry(&c).sections[sectionRow])
-		if !f.more() {
+	s := &r.store
+	for ids := s.fields(r.position.Reruns); ids.more() && r.takes(0); {
+		r.rows = append(r.rows, change{origin: origin{id: ids.id()}})
+	}
+	s.load(r.rows)
+	named := r.rows
+	r.rows = r.rows[:0]
+	for _, c := range named {
+		f := s.fields(s.entry(&c).sections[sectionRow])
+		if f.questions(func(question) bool { return true }); !f.more() {
 			continue
 		}
 		if c.origin.version, c.row = f.version(), f.record(); c.origin.id[0] == kindGroup {

@@ -73,7 +73,7 @@ func newStep(t testing.TB, table memoryTable, stages ...string) *Step {
 		}
 		switch name {
 		case "aggregate":
-			s.Aggregate, s.TotaledMembers = i, builtin.Describe(name, []byte(config)).TotaledMembers
+			s.Aggregate, s.Totaled = i, NewExcerpt(builtin.Needs(stage.Hash, []byte(config), nil))
 		case "lookup":
 			stage.Tables, stage.OpenTables = []string{"t"}, func(context.Context) (pipeline.TableReader, error) { return table, nil }
 			s.OpenTables = func(context.Context, int) (Tables, error) { return table, nil }

@@ -10,8 +10,8 @@
 //
 // transform also remembers the rows that have read a lookup table. Scanner finds those whose answers have changed.
 //
-// The results are a function of the state, the records and the answers, and not of how the records are divided into runs. A task
-// can therefore repeat any range of its source. See docs/formats/rows.md for the state.
+// The state and the rows of the outputs are a function of the records and the answers, and not of how the records are divided into
+// runs. A task can therefore repeat any range of its source. See docs/formats/rows.md for the state.
 package rows
 
 import (
@@ -36,8 +36,11 @@ type Step struct {
 	Stages *pipeline.Pipeline
 	// Aggregate is the index of that stage among Stages, or -1.
 	Aggregate int
-	// TotaledMembers is builtin.Traits.TotaledMembers of that stage. The state keeps no other members of a row for it.
-	TotaledMembers []string
+	// Totaled has the members of a value that the aggregate reads, and Needed those of a source row on which any result depends.
+	// The state keeps no others.
+	Totaled, Needed *Excerpt
+	// MayCombine says that the stages after aggregate keep keys and route nothing; see Position.Combines.
+	MayCombine bool
 	// Events means that the records are events, which the stages up to Aggregate get as they are. Only the groups are rows.
 	Events bool
 	// Tail means that the records are the lists that a head has sent.
@@ -69,6 +72,9 @@ type Position struct {
 	Generation func(offset int64) int32
 	// Replaced reports whether an input record, for which Input.Waive holds, has a later version in the source. It may be nil.
 	Replaced func(source int) bool
+	// Combines lets a run write only the last version of each group, as the result of the last record that changes it. No output
+	// may have a position within the run, because it would have an earlier version.
+	Combines bool
 	// Reruns is a result of Scanner.Next during the run of a tick, and otherwise empty.
 	Reruns []byte
 }
@@ -82,12 +88,14 @@ func WithPosition(ctx context.Context, p *Position) context.Context {
 
 // change is a new version of a row or of a group.
 type change struct {
-	source  int           // the index of the input record that causes it
-	row     record.Record // it has no value if it is deleted; in a tail, the record of the list
-	origin  origin
-	results []result
-	final   bool // no change of the row can follow, so nothing about it is stored
-	void    bool // it is unusable and Position.Replaced, so the row keeps its former results
+	source    int           // the index of the input record that causes it
+	row       record.Record // it has no value if it is deleted; in a tail, the record of the list
+	origin    origin
+	results   []result
+	loaded    int  // the index of its entry in store.entries, plus 1; 0 until it is known
+	versioned bool // in a tail: the list has the version
+	final     bool // no change of the row can follow, so nothing about it is stored
+	void      bool // it is unusable and Position.Replaced, so the row keeps its former results
 }
 
 // result is one record that a row contributes.
@@ -110,11 +118,13 @@ type run struct {
 	end      int // the first input record at which the derivation pauses
 
 	rows, groups []change
-	phases       [3]phase // before, in and after aggregate
+	phases       [4]phase // before, in and after aggregate, and the questions to it
+	combines     bool     // see Position.Combines
 	bytes        []byte   // only grows during a run
 	records      []record.Record
 	normalizer   keyvalue.Normalizer
-	totaled      excerpt
+	excerpt      []byte
+	seen         map[uint64]int // by the hash of its key, the index of a change in groups
 }
 
 // Run is pipeline.Pipeline.Run. After a fault that pauses, the state has changes that the caller must roll back.
@@ -128,29 +138,22 @@ func (s *Step) Run(ctx context.Context, in pipeline.Input, out *pipeline.Result)
 		r = new(run)
 		out.Composer = r
 	}
-	r.Step, r.in, r.out, r.state, r.position = s, in, pipeline.Compose(out, in.Records), *outer, Position{}
+	r.Step, r.in, r.state, r.position = s, in, *outer, Position{}
 	if p, _ := ctx.Value(positionKey{}).(*Position); p != nil {
 		r.position = *p
 	}
-	r.state.Tick, r.end = nil, len(in.Records)
+	r.state.Tick = nil
 	r.ctx = pipeline.WithState(ctx, &r.state)
-	r.rows, r.groups, r.bytes, r.records = r.rows[:0], r.groups[:0], r.bytes[:0], r.records[:0]
-	mark := r.state.Table.Mark()
-	r.store.begin(r.state.Table)
 	defer r.release()
-	switch {
-	case !s.Events:
-		err = r.replaceRows()
-	case len(r.position.Reruns) > 0:
-		r.recall()
-		err = r.replaceGroups()
-	default:
-		err = r.totalEvents(pipeline.WithState(ctx, outer))
+	mark := r.state.Table.Mark()
+	r.combines = s.MayCombine && r.position.Combines
+	err = r.attempt(outer, out)
+	if err == nil && r.combines && (r.end < len(in.Records) || len(r.out.Routed) > 0) { // the task may take only some of the results
+		r.state.Table.Rollback(mark)
+		r.combines = false
+		err = r.attempt(outer, out)
 	}
-	if err == nil {
-		err = r.commit()
-	}
-	if err = cmp.Or(err, r.store.err, r.state.Table.Err()); err != nil {
+	if err != nil {
 		r.state.Table.Rollback(mark)
 		return err
 	}
@@ -158,10 +161,29 @@ func (s *Step) Run(ctx context.Context, in pipeline.Input, out *pipeline.Result)
 	return nil
 }
 
+// attempt computes the results and changes the state. outer is the state that the caller has provided.
+func (r *run) attempt(outer *pipeline.State, out *pipeline.Result) (err error) {
+	r.out, r.end = pipeline.Compose(out, r.in.Records), len(r.in.Records)
+	r.rows, r.groups, r.bytes, r.records = r.rows[:0], r.groups[:0], r.bytes[:0], r.records[:0]
+	r.store.begin(r.state.Table)
+	switch {
+	case !r.Events:
+		err = r.replaceRows()
+	case len(r.position.Reruns) > 0:
+		r.recall()
+		err = r.replaceGroups()
+	default:
+		err = r.totalEvents(pipeline.WithState(r.ctx, outer))
+	}
+	if err == nil {
+		err = r.commit()
+	}
+	return cmp.Or(err, r.store.err, r.state.Table.Err())
+}
+
 // release drops what belongs to the task, because the result is shared with other tasks afterward.
 func (r *run) release() {
 	r.normalizer.Release()
-	r.totaled.doc.Text = nil
 	r.Step, r.ctx, r.in, r.state, r.position, r.store.table = nil, nil, pipeline.Input{}, pipeline.State{}, Position{}, nil
 }
 

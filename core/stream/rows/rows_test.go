@@ -72,13 +72,82 @@ func TestARowThatAggregateRefusesHasNoResult(t *testing.T) {
 
 func TestATotalRemembersOnlyWhatItReads(t *testing.T) {
 	k := newTask(t, newStep(t, nil, strings.Replace(sumByGroup, " ", "!dead_letter ", 1), onlySum))
-	k.expect(`a={"mail":"private","\u0067":"x","o":{"n":9},"n":1} -> x=1`, `b={"n":2,"g":"x","mail":"private"} -> x=3`, `c=[{"g":"x","n":4}] -> x=7`)
+	k.expect(`a={"mail":"private","g":"x","o":{"n":9},"n":1} -> x=1`, `b={"n":2,"g":"x","mail":"private"} -> x=3`, `c=[{"g":"x","n":4}] -> x=7`)
 	for key, value := range k.stored() {
 		if strings.Contains(string(value), "private") {
 			t.Errorf("%q has the value %q", key, value)
 		}
 	}
 	k.expect(`b={"g":"x","n":"?","mail":"private"} -> x=5 letters:b={"g":"x","n":"?","mail":"private"}`, `a -> x=4`, `c -> x`)
+	k.expect(`a={"\u0067":"x","n":1} -> x=1`, `a -> x`)
+}
+
+func TestAJoinRemembersOnlyWhatItReads(t *testing.T) {
+	table := memoryTable{"x": "1"}
+	k := newTask(t, newStep(t, table, addRow, `compute {"value":"value.row * value.n"}`))
+	k.step.Needed = NewExcerpt([]string{"g", "n"})
+	k.expect(`a={"mail":"private","g":"x","n":3} -> a=3`)
+	for key, value := range k.stored() {
+		if strings.Contains(string(value), "private") {
+			t.Errorf("%q has the value %q", key, value)
+		}
+	}
+	table["x"] = "2"
+	if got := k.follow([]uint64{xxhash.Sum64String("x")}, false); !slices.Equal(got, []string{"a=6"}) {
+		t.Errorf("a change of x writes %q", got)
+	}
+}
+
+func TestARunWritesTheLastVersionOfEachTotal(t *testing.T) {
+	const inverse = `compute {"value":"6 / value.fields.n.sum"}`
+	for name, c := range map[string]struct {
+		last  string
+		input []string
+		want  [][]string
+	}{
+		"changes":      {onlySum, []string{`a={"g":"x","n":1}`, `b={"g":"y","n":2}`, `c={"g":"x","n":3}`}, [][]string{nil, {"y=2"}, {"x=4"}}},
+		"no change":    {onlySum, []string{`a={"g":"x","n":1}`, `a`}, [][]string{nil, nil}},
+		"a pause":      {onlySum, []string{`a={"g":"x","n":1}`, `b={"g":"x","n":"?"}`, `c={"g":"x","n":3}`}, [][]string{{"x=1"}, nil, nil}},
+		"a late pause": {inverse, []string{`a={"g":"x","n":1}`, `b={"g":"y","n":0}`, `c={"g":"x","n":2}`}, [][]string{{"x=6"}, nil, nil}},
+	} {
+		k := newTask(t, newStep(t, nil, sumByGroup, c.last))
+		k.step.KeepsGroups, k.step.MayCombine, k.position.Combines = true, true, true
+		if got := k.run(rowsOf(c.input...)...); !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%s: it writes %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// A repetition may combine other versions, so the state and the rows must be the same after each run.
+func TestCombiningChangesNeitherTheStateNorTheRows(t *testing.T) {
+	const split, isNumber = `split {"field":"l"}`, `filter {"keep":"value.n != '?'"}`
+	for i, stages := range [][]string{
+		{split, isNumber, sumByGroup, `filter {"keep":"value.count > 1"}`, onlySum},
+		{split, strings.Replace(sumByGroup, " ", "!drop ", 1), `lookup {"table":"t","into":"row"}`},
+		{split, strings.Replace(sumByGroup, " ", "!dead_letter ", 1)},
+		{split, isNumber, `aggregate {"rows":true,"by":"value.g","distinct":["n"],"size":"2ms","advance":"1ms"}`},
+		{split, isNumber, `aggregate {"rows":true,"by":"value.g","fields":["n"],"top_groups":2}`},
+	} {
+		step := newStep(t, memoryTable{"g0": "0", "g1": "1"}, stages...)
+		step.KeepsGroups, step.MayCombine = true, true
+		saved := 0
+		for seed := range uint64(10) {
+			random, single, combined := rand.New(rand.NewPCG(seed, uint64(i))), newTask(t, step), newTask(t, step)
+			combined.position.Combines = true
+			want, got := map[string]string{}, map[string]string{}
+			for batch := range slices.Chunk(randomRows(random, 150), 1+random.IntN(30)) {
+				all, last := single.run(batch...), combined.run(batch...)
+				fold(want, all)
+				if fold(got, last); !maps.Equal(got, want) || !reflect.DeepEqual(combined.stored(), single.stored()) {
+					t.Fatalf("stages %d, seed %d: the rows are %q instead of %q, or the states differ", i, seed, got, want)
+				}
+				saved += len(slices.Concat(all...)) - len(slices.Concat(last...))
+			}
+		}
+		if saved <= 0 {
+			t.Errorf("stages %d: combining has saved %d records", i, saved)
+		}
+	}
 }
 
 func TestNothingFollowsAPause(t *testing.T) {
@@ -130,7 +199,8 @@ func TestOneChangeOfManyRowsTakesBoundedTicks(t *testing.T) {
 		k.apply(batch)
 	}
 	table["x"] = "1"
-	if got := k.follow([]uint64{xxhash.Sum64String("x")}, false); len(got) != rows || k.next != rows+rows/maxTickRows {
+	// The first of the two calls of Next ends within a tick.
+	if got := k.follow([]uint64{xxhash.Sum64String("x")}, false); len(got) != rows || k.next != rows+rows/maxTickRows+1 {
 		t.Errorf("%d ticks write %d rows", k.next-rows, len(got))
 	}
 }
@@ -234,6 +304,20 @@ func TestASingleTailKeepsTheNewestVersionOfARow(t *testing.T) {
 	}
 }
 
+func TestARowWithoutResultsIsNotSentAgain(t *testing.T) {
+	table := memoryTable{}
+	head := newStep(t, table, addRow, `filter {"keep":"value.row > 1"}`)
+	head.Output, head.Assign = "", func(context.Context, []pipeline.Emitted, int32) error { return nil }
+	k := newTask(t, head)
+	k.send(1, `a={"g":"x"}`)
+	for i, lists := range []int{0, 1, 1, 0} {
+		table["x"] = []string{"1", "2", "0", "1"}[i]
+		if got := k.follow(nil, true); len(got) != lists {
+			t.Errorf("the answer %s sends %q", table["x"], got)
+		}
+	}
+}
+
 func TestADeletionWinsAtEqualTimestamps(t *testing.T) {
 	head, tail := newHeadAndTail(t)
 	for number := range int32(2) {
@@ -261,8 +345,7 @@ func TestStoredForms(t *testing.T) {
 	got = append(got, fmt.Sprintf("%x", newTask(t, head).send(1, `a={"n":1}`).Value))
 	want := []string{
 		"6c02e349c20f83fba4886beec50647eb6d7ffffffffffffc179effff006a9662194f63c1d38f6685d65fd9d3 00d00f0278023100",
-		"715c80c09683041123006a9662194f63c1d38f6685d65fd9d3 ",
-		"715c80c0968304112300a2ae47a49e7ae66ef13a0315fb3a54 ",
+		"705c80c0968304112300 0201006a9662194f63c1d38f6685d65fd9d300a2ae47a49e7ae66ef13a0315fb3a54",
 		"72006a9662194f63c1d38f6685d65fd9d3 20030001781b7ffffffffffffc179effff006a9662194f63c1d38f6685d65fd9d300002e" +
 			"010001740178d46405367612b4b701085c80c096830411230000d00f000000d00f02610a7b2267223a2278227d00",
 		"7200a2ae47a49e7ae66ef13a0315fb3a54 20030001781b7ffffffffffffc179dffff00a2ae47a49e7ae66ef13a0315fb3a5400002e" +

@@ -14,10 +14,10 @@ const stageName = "(rows)"
 
 // The first byte of a key in the state.
 const (
-	prefixLoser  = 'l' // the id of an output's key and a rank; see writer
-	prefixReader = 'q' // a location in a lookup table and an id; see Scanner
-	prefixEntry  = 'r' // an id
-	prefixWinner = 'w' // the id of an output's key; see writer
+	prefixLoser   = 'l' // the id of an output's key and a rank; see writer
+	prefixReaders = 'p' // a location in a lookup table and the number of a page; see readers
+	prefixEntry   = 'r' // an id
+	prefixWinner  = 'w' // the id of an output's key; see writer
 )
 
 // versionLifetime is for how long the version of a row without results is kept. It covers the delay between partitions.
@@ -52,9 +52,13 @@ type store struct {
 	written int   // bytes
 
 	entries    []entry
-	indexes    map[id]int // into entries
+	indexes    map[id]int // see change.loaded
+	changed    []int      // indexes of entries, during flush
 	copies     []byte     // of the values that were read; only grows during a run
 	key, value []byte
+
+	moves                []move
+	firstPage, laterPage []byte // of readers
 }
 
 func (s *store) begin(table *state.Table) {
@@ -63,6 +67,7 @@ func (s *store) begin(table *state.Table) {
 	}
 	clear(s.indexes)
 	s.table, s.err, s.written, s.entries, s.copies = table, nil, 0, s.entries[:0], s.copies[:0]
+	s.moves = s.moves[:0]
 }
 
 func (s *store) fields(b []byte) fields { return fields{rest: b, err: &s.err} }
@@ -74,6 +79,20 @@ func (s *store) stage() *state.Stage { return s.table.Stage(stageName) }
 func (s *store) keyOf(prefix byte, head, rest []byte) []byte {
 	s.key = append(append(append(s.key[:0], prefix), head...), rest...)
 	return s.key
+}
+
+func (s *store) entryKey(of *id) []byte { return s.keyOf(prefixEntry, of[:], nil) }
+
+// load reads the entries of some changes, which is faster than reading each when it is needed.
+func (s *store) load(changes []change) {
+	if len(changes) == 0 || changes[0].loaded != 0 {
+		return
+	}
+	for i := range s.stage().Prefetched(len(changes), func(i int) []byte { return s.entryKey(&changes[i].origin.id) }) {
+		if !changes[i].final {
+			s.entry(&changes[i])
+		}
+	}
 }
 
 // get returns a value that is valid as long as the run's result, or nil.
@@ -102,16 +121,18 @@ func (s *store) delete(key []byte) {
 
 // entry returns the entry of a change, which is valid until the next call. That of a final change is not stored.
 func (s *store) entry(c *change) *entry {
-	if at, loaded := s.indexes[c.origin.id]; loaded {
-		return &s.entries[at]
+	if c.loaded == 0 {
+		c.loaded = s.indexes[c.origin.id]
 	}
-	if c.final {
+	if c.loaded == 0 && c.final {
 		return new(entry)
 	}
-	e := s.decode(s.get(s.keyOf(prefixEntry, c.origin.id[:], nil)))
-	e.id, s.indexes[c.origin.id] = c.origin.id, len(s.entries)
-	s.entries = append(s.entries, e)
-	return &s.entries[len(s.entries)-1]
+	if c.loaded == 0 {
+		s.entries = append(s.entries, s.decode(s.get(s.entryKey(&c.origin.id))))
+		s.entries[len(s.entries)-1].id, c.loaded = c.origin.id, len(s.entries)
+		s.indexes[c.origin.id] = c.loaded
+	}
+	return &s.entries[c.loaded-1]
 }
 
 func (s *store) decode(stored []byte) (e entry) {
@@ -121,13 +142,18 @@ func (s *store) decode(stored []byte) (e entry) {
 	return e
 }
 
-// flush stores the changed entries.
+// flush stores the changed entries and readers.
 func (s *store) flush() {
+	s.changed = s.changed[:0]
 	for i := range s.entries {
-		if e := &s.entries[i]; e.changed {
-			s.save(e)
+		if s.entries[i].changed {
+			s.changed = append(s.changed, i)
 		}
 	}
+	for i := range s.stage().Prefetched(len(s.changed), func(i int) []byte { return s.entryKey(&s.entries[s.changed[i]].id) }) {
+		s.save(&s.entries[s.changed[i]])
+	}
+	s.flushMoves()
 }
 
 func (s *store) save(e *entry) {
@@ -138,7 +164,7 @@ func (s *store) save(e *entry) {
 			size, content = len(s.value), content+len(section)
 		}
 	}
-	switch key := s.keyOf(prefixEntry, e.id[:], nil); content {
+	switch key := s.entryKey(&e.id); content {
 	case 0:
 		s.delete(key)
 	case len(e.sections[sectionVersion]):

@@ -3,6 +3,7 @@ package rows
 import (
 	"bytes"
 	"context"
+	"hash/maphash"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/record"
@@ -11,10 +12,21 @@ import (
 
 // With the setting "rows", aggregate gets records whose only header says whether to add them or to take them back. It emits the
 // new result of each group that a record affects, and a tombstone for a group that is left empty.
+//
+// If that header has a value, aggregate may emit a notice instead of a result: the group's key with a header. A record with that
+// header then asks for the result.
 var (
-	addHeaders      = []record.RecordHeader{{Key: []byte("+"), Value: []byte{}}}
-	takeBackHeaders = []record.RecordHeader{{Key: []byte("-"), Value: []byte{}}}
+	eagerMarks = marks{add: mark("+", ""), takeBack: mark("-", "")}
+	lazyMarks  = marks{add: mark("+", "?"), takeBack: mark("-", "?")}
 )
+
+type marks struct{ add, takeBack []record.RecordHeader }
+
+func mark(key, value string) []record.RecordHeader {
+	return []record.RecordHeader{{Key: []byte(key), Value: []byte(value)}}
+}
+
+func isNotice(r *record.Record) bool { return len(r.Headers) == 1 && string(r.Headers[0].Key) == "?" }
 
 func takesBack(r *record.Record) bool { return r.Headers[0].Key[0] == '-' }
 
@@ -23,9 +35,13 @@ func takesBack(r *record.Record) bool { return r.Headers[0].Key[0] == '-' }
 func (r *run) total() error {
 	p := &r.phases[1]
 	former := make([][]byte, len(r.rows)) // what aggregate had of each row
-	for {
+	routes := func(c change) bool {
+		return slices.ContainsFunc(c.results, func(res result) bool { return res.topic != "" })
+	}
+	r.combines = r.combines && r.end == len(r.in.Records) && len(r.out.Routed) == 0 && !slices.ContainsFunc(r.rows, routes)
+	for totaled := r.Totaled.forRun(r.ctx); ; {
 		mark := r.state.Table.Mark()
-		r.replaceTotaled(p, former)
+		r.replaceTotaled(p, former, totaled)
 		err := p.run(r.ctx, r, r.rows, [2]int{r.Aggregate, r.Aggregate + 1}, r.leavingTotal)
 		if err != nil {
 			return err
@@ -33,6 +49,7 @@ func (r *run) total() error {
 		if !r.withdrawRefused(p) {
 			break
 		}
+		r.combines = r.combines && len(r.out.Routed) == 0
 		r.state.Table.Rollback(mark)
 		for i := range slices.Backward(r.rows) {
 			r.store.entry(&r.rows[i]).set(sectionTotaled, former[i])
@@ -46,6 +63,9 @@ func (r *run) total() error {
 		}
 		r.faultOf(&r.rows[p.changes[f.Source]], f)
 	}
+	if r.combines {
+		return r.combineGroups(p)
+	}
 	groups := groupList{run: r}
 	for _, e := range p.result.Own {
 		// With on_invalid=keep, aggregate passes a record on that it has not used.
@@ -58,14 +78,66 @@ func (r *run) total() error {
 	return nil
 }
 
-// replaceTotaled stores the results that aggregate is to have, and makes the input that gets it there.
-func (r *run) replaceTotaled(p *phase, former [][]byte) {
+// combineGroups makes one change of each group in the results of aggregate, and asks for the totals of those that have a notice.
+func (r *run) combineGroups(totaled *phase) error {
+	if r.seen == nil {
+		r.seen = map[uint64]int{}
+	}
+	clear(r.seen)
+	recalled := len(r.groups)
+	for _, e := range slices.Backward(totaled.result.Own) {
+		if c := &r.rows[totaled.changes[e.Source]]; (len(e.Headers) == 0 || isNotice(e.Record)) && r.isNewGroup(e.Key) {
+			group := change{source: c.source, row: *e.Record, origin: origin{id: newID(kindGroup, e.Key)}}
+			group.row.Timestamp = c.row.Timestamp
+			r.groups = append(r.groups, group)
+		}
+	}
+	slices.Reverse(r.groups[recalled:])
+	p := &r.phases[3]
 	p.reset()
+	for i := recalled; i < len(r.groups); i++ {
+		if row := &r.groups[i].row; isNotice(row) {
+			p.add(r, r.groups, i, record.Record{Timestamp: row.Timestamp, Headers: row.Headers})
+		}
+	}
+	err := p.run(r.ctx, r, r.groups, [2]int{r.Aggregate, r.Aggregate + 1}, func(*pipeline.Leaving) error { return nil })
+	if len(p.result.Faults) > 0 || len(p.result.Own) != len(p.records) {
+		r.end = 0 // the run is repeated without combining, which finds the record at fault
+		return err
+	}
+	for _, e := range p.result.Own {
+		row := &r.groups[p.changes[e.Source]].row
+		row.Value, row.Headers = e.Value, nil
+	}
+	return err
+}
+
+// isNewGroup reports whether it is asked about a key for the first time. The caller must then append its change to r.groups.
+func (r *run) isNewGroup(key []byte) bool {
+	for hash := maphash.Bytes(groupSeed, key); ; hash++ {
+		if at, taken := r.seen[hash]; !taken {
+			r.seen[hash] = len(r.groups)
+			return true
+		} else if bytes.Equal(r.groups[at].row.Key, key) {
+			return false
+		}
+	}
+}
+
+var groupSeed = maphash.MakeSeed()
+
+// replaceTotaled stores the results that aggregate is to have, and makes the input that gets it there.
+func (r *run) replaceTotaled(p *phase, former [][]byte, totaled *Excerpt) {
+	p.reset()
+	marks := &eagerMarks
+	if r.combines {
+		marks = &lazyMarks
+	}
 	for i := range r.rows {
 		c, from := &r.rows[i], len(r.bytes)
 		for _, res := range c.results {
 			if res.topic == "" {
-				value := r.totaled.of(res.Value, r.TotaledMembers)
+				value := totaled.Of(res.Value, &r.excerpt)
 				r.bytes = appendRecord(r.bytes, &record.Record{Timestamp: res.Timestamp, Key: res.Key, Value: value})
 			}
 		}
@@ -80,12 +152,12 @@ func (r *run) replaceTotaled(p *phase, former [][]byte) {
 		// The additions come first, so that a group is not emptied on the way. They are whole, because they can become dead letters.
 		for _, res := range c.results {
 			if res.topic == "" {
-				p.add(r, r.rows, i, record.Record{Timestamp: res.Timestamp, Key: res.Key, Value: res.Value, Headers: addHeaders})
+				p.add(r, r.rows, i, record.Record{Timestamp: res.Timestamp, Key: res.Key, Value: res.Value, Headers: marks.add})
 			}
 		}
 		for f := r.store.fields(former[i]); f.more(); {
 			rec := f.record()
-			rec.Headers = takeBackHeaders
+			rec.Headers = marks.takeBack
 			p.add(r, r.rows, i, rec)
 		}
 	}
@@ -97,7 +169,7 @@ func (r *run) leavingTotal(l *pipeline.Leaving) error {
 		return nil
 	}
 	c := &r.rows[l.Source]
-	l.Source, l.Headers = c.source, slices.Concat(c.row.Headers, l.Headers[len(addHeaders):])
+	l.Source, l.Headers = c.source, slices.Concat(c.row.Headers, l.Headers[len(eagerMarks.add):])
 	return r.in.Leave(l)
 }
 

@@ -54,9 +54,9 @@ func (p *phase) run(ctx context.Context, r *run, changes []change, stages [2]int
 //
 // The stages also get the rows that the run does not take, so that their calls are the same in a repetition.
 func (r *run) transform(changes []change, from, to int) ([]change, error) {
-	p, keepsKeys := &r.phases[0], r.KeepsKeys
-	if from > 0 {
-		p, keepsKeys = &r.phases[2], r.KeepsGroups
+	p, keepsKeys, needed := &r.phases[2], r.KeepsGroups, (*Excerpt)(nil)
+	if from == 0 {
+		p, keepsKeys, needed = &r.phases[0], r.KeepsKeys, r.Needed.forRun(r.ctx)
 	}
 	p.reset()
 	for i := range changes {
@@ -77,7 +77,7 @@ func (r *run) transform(changes []change, from, to int) ([]change, error) {
 		err = r.assign(p, changes)
 	}
 	if err == nil {
-		err = r.remember(p, changes)
+		err = r.remember(p, changes, needed)
 	}
 	return r.taken(changes), err
 }

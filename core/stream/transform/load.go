@@ -51,6 +51,8 @@ type Spec struct {
 	PassesTime bool
 	// Rows says that the derivation reads rows.
 	Rows bool
+	// RowMembers is metadata.RowGrouping.Members.
+	RowMembers []string
 	// DerivationID is that of a stored derivation, for its dead letters.
 	DerivationID uint64
 }

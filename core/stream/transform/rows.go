@@ -44,10 +44,14 @@ func (l *Loader) rowStep(spec Spec, c compiled, by *Partitioning) *rows.Step {
 	if at := slices.IndexFunc(c.steps, func(s step) bool { return s.Is(builtin.Aggregates) }); at >= 0 {
 		before, s.KeepsGroups = before[:at], shuffle.KeepKeys(before[at+1:])
 		if at < to {
-			s.Aggregate, s.TotaledMembers = at-from, c.steps[at].TotaledMembers
+			s.Aggregate, s.Totaled = at-from, l.excerpt(spec, c.steps[:at], builtin.Needs(c.steps[at].sha256, c.steps[at].Config, nil))
+			s.MayCombine = s.KeepsGroups && !shuffle.Has(shuffleStages(c.steps[at+1:]), builtin.MayRoute)
 		} else {
 			s.Output = ""
 		}
+	}
+	if len(spec.RowMembers) > 0 && !spec.Tail {
+		s.Needed = l.excerpt(spec, nil, spec.RowMembers)
 	}
 	s.KeepsKeys = shuffle.KeepKeys(before) && len(spec.Inputs) == 0
 	if by.Shuffles() {
@@ -60,6 +64,24 @@ func (l *Loader) rowStep(spec Spec, c compiled, by *Partitioning) *rows.Step {
 		s.OpenTables = c.tables.openForRows
 	}
 	return s
+}
+
+// excerpt returns that of some members of the values that leave some stages, or nil if the members are nil.
+func (l *Loader) excerpt(spec Spec, earlier steps, members []string) *rows.Excerpt {
+	e := rows.NewExcerpt(members)
+	if e == nil {
+		return nil
+	}
+	var paths []schema.Path
+	for _, name := range members {
+		paths = append(paths, schema.Path{Text: name, Readings: [][]string{{name}}, Use: schema.Read})
+	}
+	upstream := l.upstream(func(w *originWalk, at position) { w.stageInput(spec, earlier, at) })
+	e.MayRename = func(ctx context.Context) bool {
+		origins, err := upstream(ctx, paths)
+		return origins != nil || err != nil
+	}
+	return e
 }
 
 // totalsStep describes the compiled stages of a derivation on events. It returns nil unless one of them gets rows.
@@ -109,6 +131,32 @@ func (k *topicKeys) Respell(key, like []byte) ([]byte, error) {
 }
 
 func (k *topicKeys) Close() { k.session.Close() }
+
+// withExcerpts makes a reader return only some members of each row, unless they are nil.
+func withExcerpts(open func(context.Context) (pipeline.TableReader, error), members []string) func(context.Context) (pipeline.TableReader, error) {
+	excerpt := rows.NewExcerpt(members)
+	if excerpt == nil {
+		return open
+	}
+	return func(ctx context.Context) (pipeline.TableReader, error) {
+		reader, err := open(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return &rowExcerpts{TableReader: reader, excerpt: excerpt}, nil
+	}
+}
+
+type rowExcerpts struct {
+	pipeline.TableReader
+	excerpt *rows.Excerpt
+	buffer  []byte
+}
+
+func (r *rowExcerpts) Get(table string, key []byte) (row []byte, found bool, err error) {
+	row, found, err = r.TableReader.Get(table, key)
+	return r.excerpt.Of(row, &r.buffer), found, err
+}
 
 // openForRows implements rows.Step.OpenTables.
 func (b *bindings) openForRows(ctx context.Context, stage int) (rows.Tables, error) {

@@ -50,6 +50,9 @@ func (l *Loader) bindTables(image *metadata.Image, spec Spec, steps steps, stage
 			return nil, errcode.From(err).Reword("%s: stage %d: %w", spec.Name, i, err)
 		}
 		stages[i].OpenTables = withPlainRows(binding.Open, l.schemas.PlainCodecs(rows))
+		if spec.Place == abi.PlaceDerivation { // it stores the answers, and runs rows again whose answers change
+			stages[i].OpenTables = withExcerpts(stages[i].OpenTables, builtin.RowNeeds(stages[i].Hash, s.Config))
+		}
 		all.stages, all.indexes, all.open = append(all.stages, binding), append(all.indexes, i), append(all.open, stages[i].OpenTables)
 		stages[i].LooksUpEach, stages[i].ExpectsRows = steps[i].Is(builtin.LooksUp), steps[i].ExpectsRows
 	}

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 
@@ -78,7 +79,7 @@ func TestGroupingOfRows(t *testing.T) {
 		`aggregate{"top_groups":3}`:        {},
 		`aggregate{"by":"value.a"} rekey`:  {RekeysTotals: true},
 	} {
-		if got := shuffle.AnalyzeRows(traitsOf(outline(stages))); got != want {
+		if got := shuffle.AnalyzeRows(traitsOf(outline(stages))); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %+v, want %+v", stages, got, want)
 		}
 	}

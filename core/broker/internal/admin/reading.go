@@ -8,6 +8,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/metadata/flow"
+	"github.com/wasmill/wasmill/core/stream/builtin"
 	"github.com/wasmill/wasmill/core/stream/shuffle"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
@@ -106,8 +107,12 @@ func (g groupings) groupRows(ctx context.Context, d definition, inputs []metadat
 		return nil, fmt.Errorf("its results reach its own lookup table %s, so on rows they could change without end; set reads to events", table)
 	}
 	rows := shuffle.AnalyzeRows(traits)
+	joins := slices.ContainsFunc(d.stages[:rows.Stage], describedStage.readsTables)
+	if joins {
+		rows.Members = g.neededMembers(d.stages)
+	}
 	for _, topic := range d.sources {
-		if t := g.Image.Topic(topic); t != nil && t.Link != nil && slices.ContainsFunc(d.stages[:rows.Stage], describedStage.readsTables) {
+		if t := g.Image.Topic(topic); t != nil && t.Link != nil && joins {
 			return nil, fmt.Errorf("topic %s is linked, so its rows cannot follow a lookup table; "+
 				"derive a local copy first, or set reads to events", topic)
 		}
@@ -115,6 +120,19 @@ func (g groupings) groupRows(ctx context.Context, d definition, inputs []metadat
 		rows.Scattered = rows.Scattered || partitioners > 1 || g.Scattered(ctx, topic)
 	}
 	return &rows, nil
+}
+
+// neededMembers returns the members of a source row on which the results of some stages depend, or nil for all.
+func (g groupings) neededMembers(stages []describedStage) (needed []string) {
+	for _, s := range slices.Backward(stages) {
+		m := g.Image.Module(s.stored.Module, s.stored.Version)
+		if m == nil || s.stored.Decodes() {
+			needed = nil
+		} else {
+			needed = builtin.Needs(m.SHA256, s.stored.Config, needed)
+		}
+	}
+	return needed
 }
 
 func (g groupings) surroundings(ctx context.Context, d definition) surroundings {

@@ -61,6 +61,17 @@ func (s *Segment) repeat(output string) {
 	s.Topics.Repeats(holders, complete > s.Begin)
 }
 
+// EndAtPosition ends the segment at the next position of an output, so that each partition has all of its results or none. It
+// returns false if a position is unknown.
+func (s *Segment) EndAtPosition() bool {
+	for _, at := range s.writer.found {
+		if at.next > s.Begin {
+			s.End = min(s.End, at.next)
+		}
+	}
+	return s.writer.unverified == nil
+}
+
 // skip omits the results that a partition of an output already has. Only this task moves the position, so a segment reads
 // it once. A partition whose position cannot be read gets nothing, and Write then fails.
 func (s *Segment) skip(ctx context.Context, to transform.Topic) func(number int32, index int) (bool, error) {

@@ -85,6 +85,9 @@ func PipelineSpec(step *metadata.Derivation, version uint64) transform.Spec {
 		Stages: d.Stages, Shuffle: d.Shuffle, Tail: step.IsTail(), Inputs: d.Inputs, PassesTime: d.PassesTime, DerivationID: d.ID,
 		Rows: d.OnRows(),
 	}
+	if d.Rows != nil {
+		spec.RowMembers = d.Rows.Members
+	}
 	if r := d.RetiredVersion(version); r != nil {
 		spec.Stages, spec.Shuffle = r.Stages, r.Shuffle
 	}
