@@ -73,7 +73,9 @@ func comparedOperands(lex func(string) []string, condition string) map[string]bo
 // testedMembers returns the operandMembers of some tokens, or nil if those have a regular expression or a replacement, whose cost
 // has no useful bound.
 func testedMembers(tokens, members []string) []string {
-	isCostly := func(t string) bool { return slices.Contains([]string{"matches", "extract", "replace", "replaceRegex"}, t) }
+	isCostly := func(t string) bool {
+		return slices.Contains([]string{"matches", "extract", "replace", "replaceRegex"}, t)
+	}
 	if len(members) == 0 || slices.ContainsFunc(tokens, isCostly) {
 		return nil
 	}
