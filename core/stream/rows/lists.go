@@ -58,10 +58,7 @@ func (r *run) send() {
 	var partitions []int32
 	for i := range r.rows {
 		c := &r.rows[i]
-		partitions = partitions[:0]
-		if r.position.Partitions > 1 || r.OpenTables != nil {
-			partitions = r.noteSent(c, partitions)
-		}
+		partitions = r.noteSent(c, partitions[:0])
 		if r.position.Partitions == 1 && len(r.position.Reruns) == 0 { // the version is new
 			partitions = append(partitions[:0], 0)
 		}
@@ -79,7 +76,8 @@ func (r *run) send() {
 	}
 }
 
-// noteSent stores the partitions of a row's results. It appends them and the former ones to dst.
+// noteSent stores the partitions of a row's results, unless a single tail gets each of its runs anyway. It appends them and the
+// former ones to dst.
 func (r *run) noteSent(c *change, dst []int32) []int32 {
 	for _, res := range c.results {
 		dst = append(dst, res.shuffle)
@@ -87,8 +85,10 @@ func (r *run) noteSent(c *change, dst []int32) []int32 {
 	slices.Sort(dst)
 	dst = slices.Compact(dst)
 	e, from := r.store.entry(c), len(r.bytes)
-	for _, partition := range dst {
-		r.bytes = protowire.AppendVarint(r.bytes, uint64(partition))
+	if r.position.Partitions > 1 || len(e.sections[sectionRow]) > 0 {
+		for _, partition := range dst {
+			r.bytes = protowire.AppendVarint(r.bytes, uint64(partition))
+		}
 	}
 	for f := r.store.fields(e.sections[sectionSent]); f.more(); {
 		dst = append(dst, int32(f.uint()))
