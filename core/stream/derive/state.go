@@ -194,7 +194,9 @@ func (c *checkpointer) checkpoint(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("write a checkpoint of the state: %w", err)
 	}
+	c.local.copy.Fit(c.table) // a scan may have built an index
 	c.table.Checkpointed()
+	c.local.copy.Fit(c.table) // others may use what it has evicted
 	if c.local.position, err = next, c.table.Err(); err == nil && !c.table.Complete() {
 		err = c.local.copy.RefreshFilter(ctx, c.table.Usage().Keys)
 	}
@@ -297,7 +299,7 @@ func (c *checkpointer) begin(s *commit.Segment) stateChanges {
 	run := &pipeline.State{Table: c.table, Begin: s.Begin, End: s.End, Held: s.Plan.Held}
 	run.NoOffers = c.commit.Repeating() // transform.Outputs.Check then remembers what it has refused
 	changes := stateChanges{state: run, local: c.local.copy, bytesBefore: c.table.Usage().Bytes}
-	c.table.SetLimit(int(changes.local.Share()))
+	changes.local.Fit(c.table)
 	return changes
 }
 
@@ -311,7 +313,7 @@ func (s stateChanges) end(keep bool) {
 		table.Rollback(0)
 	}
 	table.Commit()
-	s.local.NoteTable(table.Held())
+	s.local.Fit(table)
 }
 
 // checkQuota fails a segment that grows the state beyond the limit. A segment that may be written in part is exempt.

@@ -102,7 +102,7 @@ func TestIdleCopiesStayWithinTheBudget(t *testing.T) {
 	store.budget.Tables = 16 << 20
 	for range 8 {
 		table := onDisk(c)
-		for n := range c.Share() / 8192 {
+		for n := range store.evenShare() / 8192 {
 			table.Stage("m").Put(fmt.Append(nil, n), make([]byte, 6000), 0)
 		}
 		saveCheckpoint(t, c, table)
@@ -125,18 +125,18 @@ func TestATableMayGrowIntoWhatOthersLeave(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	share := func(c *Copy) int64 { return c.store.share(c.table.Load()) / mib }
 	for _, step := range []struct{ large, other, wantLarge, wantOther int64 }{
 		{0, 0, 8, 8}, {6, 1, 12, 8}, {20, 1, 31, 8}, {30, 8, 24, 8}, {12, 12, 20, 20},
 	} {
-		large.NoteTable(int(step.large * mib))
-		other.NoteTable(int(step.other * mib))
-		if got := []int64{large.Share() / mib, other.Share() / mib}; !slices.Equal(got, []int64{step.wantLarge, step.wantOther}) {
+		large.countTable(step.large * mib)
+		other.countTable(step.other * mib)
+		if got := []int64{share(large), share(other)}; !slices.Equal(got, []int64{step.wantLarge, step.wantOther}) {
 			t.Errorf("%+v: the shares are %d MiB", step, got)
 		}
 	}
-	other.Drop()
-	if other.NoteTable(mib); large.Share() != 24*mib {
-		t.Errorf("after a drop, the share is %d", large.Share())
+	if other.Drop(); share(large) != 24 {
+		t.Errorf("after a drop, the share is %d MiB", share(large))
 	}
 }
 

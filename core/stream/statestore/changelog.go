@@ -96,7 +96,7 @@ func (c *Copy) Load(ctx context.Context, fetch Fetch, position int64) (_ *state.
 	case l.table.Complete():
 		return l.table, l.marker.Position, nil
 	}
-	c.NoteTable(0)
+	c.countTable(0)
 	return state.NewTable(c, l.marker.Usage), l.marker.Position, c.RefreshFilter(ctx, l.marker.Usage.Keys)
 }
 
@@ -111,8 +111,7 @@ type loader struct {
 // add takes the batches of a changelog from an offset on.
 func (l *loader) add(ctx context.Context, batches []byte, offset int64) error {
 	set, apply := l.table.Load, func(context.Context) error {
-		l.copy.NoteTable(l.table.Held())
-		l.table.SetLimit(int(l.copy.Share()))
+		l.copy.Fit(l.table)
 		l.table.Checkpointed()
 		return l.table.Err()
 	}

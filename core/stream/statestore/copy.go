@@ -5,6 +5,8 @@ import (
 	"errors"
 	"iter"
 	"sync/atomic"
+
+	"github.com/wasmill/wasmill/wasm/state"
 )
 
 // Copy is the local copy of one partition's state. It implements state.Base. Safe for concurrent use.
@@ -15,19 +17,15 @@ type Copy struct {
 	buffer atomic.Pointer[buffer] // never nil
 	size   atomic.Int64           // the buffer's part of Store.buffered
 	table  atomic.Int64           // the table's part of Store.tables
-
-	dropped atomic.Bool
 }
 
-// Share is the memory for the copy's state.Table.
-func (c *Copy) Share() int64 { return c.store.share(c.table.Load()) }
-
-// NoteTable records the memory that the copy's table holds. It must not be called concurrently with Drop.
-func (c *Copy) NoteTable(held int) {
-	if !c.dropped.Load() {
-		c.store.tables.Add(int64(held) - c.table.Swap(int64(held)))
-	}
+// Fit counts the memory of the copy's table, and limits that to its share.
+func (c *Copy) Fit(table *state.Table) {
+	c.countTable(int64(table.Held()))
+	table.SetLimit(int(c.store.share(c.table.Load())))
 }
+
+func (c *Copy) countTable(size int64) { c.store.tables.Add(size - c.table.Swap(size)) }
 
 func (c *Copy) key(key string) []byte {
 	return append(append(make([]byte, 0, len(c.prefix)+len(key)), c.prefix...), key...)
@@ -182,8 +180,7 @@ func (b *Batch) write(ctx context.Context) error {
 // Drop deletes the copy in the background. It must not be called concurrently with Store.Close.
 func (c *Copy) Drop() {
 	s := c.store
-	c.NoteTable(0)
-	c.dropped.Store(true)
+	c.countTable(0)
 	s.live.Add(-1)
 	c.countBuffer(0)
 	s.drops.Go(func() {
