@@ -304,6 +304,16 @@ func (t *Table) noteOrders() {
 	}
 }
 
+// DropIndex frees the memory that has served the scans so far. The next scan of a stage sorts its entries again.
+func (t *Table) DropIndex() {
+	for i := range t.entries.all {
+		e := &t.entries.all[i]
+		e.sorted, e.lists = false, e.lists&inChanges
+	}
+	t.values.forget()
+	t.timers.forget()
+}
+
 // forgetOrders empties the orders. Only changed entries may be marked as sorted or pending.
 func (t *Table) forgetOrders() {
 	for _, id := range t.dirty {

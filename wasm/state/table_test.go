@@ -167,7 +167,7 @@ func TestTableMatchesModel(t *testing.T) {
 		for range 60 {
 			name, mark := rapid.SampledFrom([]string{"s", "s#2"}).Draw(t, "stage"), table.Mark()
 			after := call(t, table.Stage(name), models[name].clone())
-			then := rapid.SampledFrom([]string{"rollback", "restore", "commit", "go on", "go on", "checkpoint", "reopen", "load"}).Draw(t, "then")
+			then := rapid.SampledFrom([]string{"rollback", "restore", "commit", "go on", "drop the index", "checkpoint", "reopen", "load"}).Draw(t, "then")
 			if then != "rollback" {
 				models[name] = after
 			}
@@ -179,6 +179,10 @@ func TestTableMatchesModel(t *testing.T) {
 					t.Fatalf("the restored table has the usage %+v instead of %+v, and %d changes", table.Usage(), usage, table.Changed())
 				}
 				models = maps.Clone(saved)
+			case "drop the index":
+				if table.DropIndex(); table.indexBytes() > 0 {
+					t.Fatalf("the index has %d bytes", table.indexBytes())
+				}
 			case "commit":
 				table.Commit()
 			case "checkpoint", "reopen", "load":

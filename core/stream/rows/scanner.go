@@ -104,10 +104,13 @@ type visitor func(row id, stored []byte, changed *uint64) (more bool)
 // visitEntry continues a scan of all rows. Like the two functions below, it returns the number of its reads.
 func (s *Scanner) visitEntry(visit visitor) int {
 	key, stored, found := s.store.stage().First(s.from, []byte{prefixEntry + 1})
-	if s.from = nil; found && len(key) > idBytes {
-		s.from = append(key, 0)
-		visit(id(key[len(key)-idBytes:]), stored, nil)
+	if !found || len(key) <= idBytes {
+		s.from = nil
+		s.store.table.DropIndex() // each later change would have to maintain it
+		return 1
 	}
+	s.from = append(key, 0)
+	visit(id(key[len(key)-idBytes:]), stored, nil)
 	return 1
 }
 
