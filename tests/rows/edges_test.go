@@ -263,3 +263,43 @@ func TestAViewThatHidesRowsByDefaultIsAProblem(t *testing.T) {
 		t.Errorf("%+v", all)
 	}
 }
+
+// The letter's topic changes the plan, so the task looks for rows to run again before it has read the tick at which it has paused.
+func TestASkippedRowOfAJoinRunsOnce(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, "lookup", "compute")
+	for _, topic := range []string{"orders", "rates", "letters"} {
+		s.table(topic, 1)
+	}
+	s.write("rates", row("eur", `{"rate":2}`))
+	s.write("orders", row("a", `{"currency":"eur","amount":5}`))
+	s.derive("prices", from("orders", stage("lookup", `{"table":"rates","key":"value.currency","fields":["rate"]}`),
+		stage("compute", `{"value":"value.amount * value.rate"}`)), 1)
+	s.expect("prices", map[string]any{"a": 10})
+	s.write("rates", row("eur", `{"rate":"high"}`))
+	at := s.awaitPause("prices").PausedRecord
+	skip := &client.RecordSkip{Partition: at.Partition, Offset: at.Offset, DeadLetterTopic: "letters"}
+	harness.Must(s.c.AlterDerivation(t.Context(), "prices", client.DerivationChange{Skip: skip}))(t)
+	s.expect("prices", map[string]any{})
+	s.write("rates", row("usd", `{"rate":3}`))
+	s.write("orders", row("b", `{"currency":"usd","amount":1}`))
+	s.expect("prices", map[string]any{"b": 3})
+	if letters := harness.Must(s.log(t.Context(), "letters"))(t)[0]; len(letters) != 1 {
+		t.Errorf("the row has %d dead letters", len(letters))
+	}
+}
+
+func TestAFailureOnATotalNeedsASkip(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, "aggregate", "compute")
+	s.table("orders", 2)
+	s.derive("shares", from("orders", sumBy("value.g"), stage("compute", `{"value":"10 / value.fields.amount.sum"}`)), 1)
+	s.write("orders", row("a", `{"g":"x","amount":0}`))
+	d := s.awaitPause("shares")
+	if !strings.Contains(d.PauseReason, "later rows do not correct: skip the record") {
+		t.Errorf("it has paused with %q", d.PauseReason)
+	}
+	s.write("orders", row("a", `{"g":"x","amount":5}`))
+	s.skip(d)
+	s.expect("shares", map[string]any{"x": 2})
+}

@@ -151,7 +151,7 @@ func (r *run) discard(i int, c cause) {
 	switch {
 	case c.outcome == OutcomeRejected:
 		r.outcome.Rejected++
-		if !paused {
+		if !paused && !c.waived {
 			r.current.log.noteRejection(r.pipeline.now())
 		}
 	case !paused:

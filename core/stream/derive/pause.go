@@ -27,6 +27,7 @@ type pausedError struct {
 	// origin is the record's place in the derivation's source. offset may be in a shuffle topic.
 	origin account.Position
 	limit  bool // see pipeline.Fault.Limit
+	total  bool // the stage follows the aggregate of a derivation on rows
 	// version, unless 0, is a replaced version that runs the record because it has repartitioned it.
 	version uint64
 }
@@ -53,6 +54,9 @@ func (s *segment) pauseBefore(faults []pipeline.Fault, behind int64) int64 {
 			s.paused = &pausedError{
 				offset: at, origin: from.Position, stage: account.StageName(f), rejects: f.Outcome == pipeline.OutcomeRejected,
 				timer: f.Timer, limit: f.Limit, message: account.ClipTo(f.Message, maxPauseMessageBytes),
+			}
+			if rows := s.task.Meta.Declared().Rows; rows != nil {
+				s.paused.total = f.Stage > rows.Stage
 			}
 			if from.head != s.task.Pipeline.Partitioning().Head {
 				s.paused.version = from.head
@@ -82,6 +86,9 @@ func (t *task) pauseFor(ctx context.Context, err error) bool {
 	} else if paused != nil && paused.needsTopic {
 		text += ": " + paused.message + "; the record belongs to an interrupted write, which a new version cannot finish: " +
 			"create or correct its destination and resume the derivation, or replay the derivation"
+	} else if paused != nil && paused.total {
+		text += ": " + paused.message + "; the stage has got the total after this record, which later rows do not correct: skip the " +
+			"record, or correct a lookup table or the destination and resume the derivation, or change the stage"
 	} else if paused != nil && t.Meta.OnRows() {
 		text += ": " + paused.message + "; write a corrected version of the row, or correct a lookup table or the destination and " +
 			"resume the derivation, or change the stage, or skip the row"

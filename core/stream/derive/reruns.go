@@ -57,12 +57,16 @@ func (r *reruns) release() {
 	}
 }
 
-// reset follows the task's return to its saved position.
-func (r *reruns) reset() {
-	if r.watches() {
-		r.checkAll()
-		r.scanner.Begin(nil, false)
-		r.unread = 0
+// reset follows the task's return to its saved position. The source may have ticks of an earlier attempt. An empty state is scanned
+// at once, which costs nothing.
+func (r *reruns) reset(table *state.Table) {
+	if !r.watches() {
+		return
+	}
+	r.checkAll()
+	r.scanner.Begin(nil, false)
+	if r.unread = 0; table != nil && table.Usage().Keys > 0 {
+		r.unread = r.Source.Bounds().HighWatermark
 	}
 }
 

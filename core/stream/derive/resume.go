@@ -36,7 +36,7 @@ func (t *task) resume(ctx context.Context) error {
 	}
 	t.counts.noteCounters(t.Pipeline, t.state.table)
 	t.counts.known.Store(true)
-	t.reruns.reset()
+	t.reruns.reset(t.state.table)
 	t.publish()
 	t.noteBegun()
 	if err := t.answers.open(ctx, t.commit.Fence()); err != nil {
