@@ -60,7 +60,7 @@ var layers = map[string][]string{
 	"core/record/hopcount":      {"core/record"},
 	"core/stream/linkquery":     {"core/metadata/flow"},
 	"core/stream/resume":        {"core/metadata", "core/record", "wasm/abi"},
-	"core/stream/rows":          {"core/record", "core/schema", "wasm/abi", "wasm/pipeline", "wasm/state"},
+	"core/stream/rows":          {"core/record", "core/schema", "wasm/abi", "wasm/pipeline", "wasm/state", "sdk/go/members"},
 	"core/stream/shuffle":       {"core/schema", "core/metadata", "core/record"},
 	"core/stream/lookup":        with(leaves, "core/api", "core/metadata", "wasm/pipeline", "wasm/interpreter"),
 	"core/guard/awsauth":        {},

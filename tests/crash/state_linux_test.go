@@ -215,7 +215,7 @@ func TestLostStateIsFound(t *testing.T) {
 		t.Skip("builds a broker; make test-full runs it")
 	}
 	binary := harness.Variant(t, harness.Change{
-		File: "core/stream/statestore/changelog.go", Old: "b.Set(r.Key, r.Value)", New: "b.Set(r.Key, nil)",
+		File: "core/stream/statestore/changelog.go", Old: "set(r.Key, r.Value)", New: "set(r.Key, nil)",
 	})
 	if len(killAndCompare(t, binary)) == 0 {
 		t.Error("a broker that loads no state agrees with the model")

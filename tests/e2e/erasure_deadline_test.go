@@ -74,7 +74,7 @@ func (s *site) addCustomers(keys ...string) (secrets []string) {
 		lines = append(lines, fmt.Sprintf(`%s={"city":"Oslo","mail":%q}`, key, secret), fmt.Sprintf(`%s={"city":"Rome","mail":%q}`, key, secret))
 	}
 	for i := range 4000 {
-		lines = append(lines, fmt.Sprintf(`c%d={"city":"Bern","note":%q}`, i, strings.Repeat("n", 1000)))
+		lines = append(lines, fmt.Sprintf(`c%d={"city":"Bern","note":%q}`, i, strings.Repeat("n", 3000)))
 	}
 	cliOutput(t, b, "produce", "customers", "--key-separator", "=", "--compression", "snappy", "-f", inputFile(t, lines...))
 	cliOutput(t, b, "produce", "orders", "-f", inputFile(t, orders...))
