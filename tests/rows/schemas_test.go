@@ -218,6 +218,27 @@ func TestARespelledRowKeepsItsPlace(t *testing.T) {
 	}
 }
 
+// A producer changes the spelling of its keys by a deletion and a write with one timestamp.
+func TestARowThatIsDeletedAndRespelledStays(t *testing.T) {
+	t.Parallel()
+	const keys = 16
+	s := newSite(t, 1, "aggregate", "compute", "filter")
+	s.table("orders", 1)
+	s.derive("kept", from("orders", stage("filter", `{"keep":"value.amount > 0"}`)), 4)
+	s.derive("all", from("kept", sumBy("value.none"), onlySum), 1)
+	for id := range keys {
+		old := row(fmt.Sprint(id), `{"amount":1}`)
+		old.Timestamp--
+		s.write("orders", old, row(fmt.Sprint(id), ""), row(fmt.Sprintf(`{"id":%d}`, id), `{"amount":2}`))
+	}
+	s.expect("all", map[string]any{"": 2 * keys})
+	for id := range keys {
+		if r, err := s.c.Tables().Row(t.Context(), "kept", fmt.Append(nil, id)); err != nil || string(r.Value) != `{"amount":2}` {
+			t.Errorf("row %d: %+v, %v", id, r, err)
+		}
+	}
+}
+
 func TestKeysWithDifferentFieldsAreDifferentRows(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1, "aggregate", "compute")

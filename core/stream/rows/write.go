@@ -211,11 +211,12 @@ func (w *writer) contentOf(encoded []byte) []byte {
 	return f.rest
 }
 
-// emitStored writes an encoded record to a target, or a tombstone if that is nil.
+// emitStored writes an encoded record to a target, or a tombstone if that is nil. The tombstone precedes its cause by a millisecond.
+// It would otherwise hide a row that the same millisecond writes in another spelling, and so to another partition.
 func (w *writer) emitStored(name, encoded []byte) {
 	p := w.placeOf(name)
 	res := result{topic: string(p.topic), partition: p.partition}
-	rec := record.Record{Timestamp: w.change.row.Timestamp, Key: p.key}
+	rec := record.Record{Timestamp: max(w.change.row.Timestamp-1, 0), Key: p.key}
 	if f := w.store.fields(encoded); f.more() {
 		rec = f.record()
 	}
