@@ -107,7 +107,6 @@ func (s *Speller) Spell(key []byte, decoded bool) []byte {
 
 // isPlain recognizes the usual keys that respell would not change: those in the format, with whole numbers and simple strings.
 func (s *Speller) isPlain(key []byte) bool {
-	const maxDigits = 20
 	rest := key
 	for _, slot := range s.slots {
 		value, found := bytes.CutPrefix(rest, slot.before)

@@ -19,6 +19,9 @@ type Key struct {
 // Longer JSON, and JSON that is nested more deeply, matches by its bytes.
 const maxBytes, maxDepth = 64 << 10, 16
 
+// A whole number of up to maxDigits digits is its own normal form.
+const maxDigits = 20
+
 // Normalizer gives equal keys the same text. It is not safe for concurrent use.
 type Normalizer struct {
 	doc     jsondoc.Doc
@@ -51,7 +54,47 @@ func (n *Normalizer) Release() {
 //   - Any other object or array is compact JSON with sorted members. names replaces the top-level names.
 //   - Text that is none of these stays as it is, except that a whole number loses a fraction of zeros. 1.10 and 1e5 may
 //     be a version and an id.
-func (n *Normalizer) Normalize(key []byte, names map[string]string) (k Key) {
+func (n *Normalizer) Normalize(key []byte, names map[string]string) Key {
+	if len(names) == 0 && len(key) <= maxBytes {
+		if k, ok := n.ofIntegers(key); ok {
+			return k
+		}
+	}
+	return n.parse(key, names)
+}
+
+// ofIntegers is a shortcut for the usual key of a database's row: a compact object of a few whole numbers with plain names.
+func (n *Normalizer) ofIntegers(key []byte) (_ Key, ok bool) {
+	type member struct{ name, text, digits []byte }
+	var few [4]member
+	members, rest := few[:0], key
+	for opening := `{"`; len(members) < len(few) && bytes.HasPrefix(rest, []byte(opening)); opening = `,"` {
+		name := rest[2:][:jsondoc.PlainPrefix(rest[2:])]
+		value, found := bytes.CutPrefix(rest[2+len(name):], []byte(`":`))
+		negative, digits, after := jsondoc.CutInteger(value)
+		at, repeated := slices.BinarySearchFunc(members, name, func(m member, name []byte) int { return bytes.Compare(m.name, name) })
+		if !found || negative || len(digits) == 0 || len(digits) > maxDigits || repeated {
+			return Key{}, false
+		}
+		members = members[:len(members)+1]
+		copy(members[at+1:], members[at:])
+		members[at], rest = member{name, rest[1 : len(rest)-len(after)], digits}, after
+	}
+	switch {
+	case len(members) == 0 || string(rest) != "}":
+		return Key{}, false
+	case len(members) == 1:
+		return Key{Text: members[0].digits, Member: members[0].name, IsNumber: true}, true
+	}
+	n.text = append(n.text[:0], '{')
+	for _, m := range members {
+		n.text = append(append(n.text, m.text...), ',')
+	}
+	n.text[len(n.text)-1] = '}'
+	return Key{Text: n.text}, true
+}
+
+func (n *Normalizer) parse(key []byte, names map[string]string) (k Key) {
 	for k.Text = key; MayBeJSON(k.Text) && len(k.Text) <= maxBytes && n.doc.Parse(k.Text) == nil; {
 		v := PayloadOf(n.doc.Root())
 		for only := range v.Children {

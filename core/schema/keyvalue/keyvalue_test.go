@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -116,5 +118,32 @@ func TestPlainKeysNeedNoRespelling(t *testing.T) {
 	}
 	if plain < len(keys) {
 		t.Errorf("only %d keys are plain", plain)
+	}
+}
+
+func TestTheShortcutForIntegersAgreesWithTheParser(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	names := []string{"a", "b", "ab", "a!", "id", "", "schema", "payload", "é", `\u0061`, "\x7f", "<"}
+	numbers := []string{"0", "7", "10", "42", "10000000000000000000", "100000000000000000000000000000000000000000000000", "-0", "01", "1.0", "1e2", `"1"`}
+	shortcuts := 0
+	for range 20_000 {
+		var members []string
+		for range random.IntN(6) {
+			members = append(members, `"`+names[random.IntN(len(names))]+`":`+numbers[random.IntN(1+random.IntN(len(numbers)))])
+		}
+		key := []byte("{" + strings.Join(members, ",") + "}")
+		if random.IntN(4) == 0 {
+			const marks = `{}",: 0`
+			key[random.IntN(len(key))] = marks[random.IntN(len(marks))]
+		}
+		if got, ok := new(Normalizer).ofIntegers(key); ok {
+			shortcuts++
+			if want := new(Normalizer).parse(key, nil); !reflect.DeepEqual(got, want) {
+				t.Fatalf("%s: got %+v, want %+v", key, got, want)
+			}
+		}
+	}
+	if shortcuts < 1000 {
+		t.Errorf("only %d keys took the shortcut", shortcuts)
 	}
 }
