@@ -73,6 +73,12 @@ type AbortError struct{ Err error }
 func (e *AbortError) Error() string { return e.Err.Error() }
 func (e *AbortError) Unwrap() error { return e.Err }
 
+// Aborts reports whether an error is or wraps an AbortError.
+func Aborts(err error) bool {
+	_, found := errors.AsType[*AbortError](err)
+	return found
+}
+
 // decoding is the state of a stage that has a Codec.
 type decoding struct {
 	codec   Codec           // nil for any other stage

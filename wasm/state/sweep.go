@@ -14,7 +14,7 @@ func (t *Table) Sweep(entries, maxHeld int) {
 	}
 	mayGoOn := func() bool {
 		entries--
-		return entries >= 0 && t.Held() < maxHeld && t.CheckpointBytes() < maxSweptBytes
+		return entries >= 0 && t.Held() < maxHeld && t.ChangedBytes() < maxSweptBytes
 	}
 	if t.complete {
 		t.sweepEntries(mayGoOn)

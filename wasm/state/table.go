@@ -97,10 +97,10 @@ func (t *Table) indexBytes() int { return t.values.bytes() + t.timers.bytes() }
 func (t *Table) SetLimit(bytes int) { t.limit = bytes }
 
 // Full reports that a checkpoint is due. A full table still accepts changes.
-func (t *Table) Full() bool { return t.Held() >= t.limit || t.CheckpointBytes() >= 2*CheckpointBytes }
+func (t *Table) Full() bool { return t.Held() >= t.limit || t.ChangedBytes() >= 2*CheckpointBytes }
 
-// CheckpointBytes is at least the size of the changes in a checkpoint.
-func (t *Table) CheckpointBytes() int { return t.changed + FramingBytes*len(t.dirty) }
+// ChangedBytes is at least the size of the changes in a checkpoint.
+func (t *Table) ChangedBytes() int { return t.changed + FramingBytes*len(t.dirty) }
 
 func (t *Table) fail(err error) {
 	if t.err == nil {

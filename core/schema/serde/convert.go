@@ -115,7 +115,7 @@ func (c convertingCodec) plain(renames *schema.Renames, made []byte) ([]byte, er
 // not apply.
 func (s *Session) outputSchema(id int) (*schema.Schema, error) {
 	compiled, err := s.schemaWithID(id, "")
-	if err == nil || aborts(err) {
+	if err == nil || pipeline.Aborts(err) {
 		return compiled, err
 	}
 	return nil, &pipeline.AbortError{Err: errcode.New(errcode.InvalidPipeline,

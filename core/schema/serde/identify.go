@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/wasmill/wasmill/core/schema"
+	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
 // Identity is the schema whose id a key or value begins with.
@@ -21,7 +22,7 @@ func (s *Session) Identify(data []byte) (Identity, error) {
 	if id <= 0 {
 		return Identity{}, nil
 	}
-	if _, err := s.schemaWithID(id, ""); err != nil && aborts(err) {
+	if _, err := s.schemaWithID(id, ""); err != nil && pipeline.Aborts(err) {
 		return Identity{}, err
 	}
 	if e := s.known[id].entry; e != nil {

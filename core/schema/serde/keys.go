@@ -8,6 +8,7 @@ import (
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/schema"
 	"github.com/wasmill/wasmill/core/schema/jsondoc"
+	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
 // MayHaveSchema reports whether a key or value begins like the output of a schema registry serializer.
@@ -32,12 +33,12 @@ func (s *Session) KeyJSON(buffer, key []byte, subject func() string) ([]byte, er
 	if err == nil {
 		id, _ := schema.ID(key) // it has been decoded
 		var again []byte
-		if again, err = s.Create(id, text); !aborts(err) && (err != nil || !bytes.Equal(again, key)) {
+		if again, err = s.Create(id, text); !pipeline.Aborts(err) && (err != nil || !bytes.Equal(again, key)) {
 			err = s.check(key, subject())
 		}
 	}
 	switch {
-	case aborts(err):
+	case pipeline.Aborts(err):
 		return nil, err
 	case err != nil:
 		return nil, nil

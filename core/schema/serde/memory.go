@@ -47,8 +47,6 @@ func lackOfMemory(err error) error {
 	return &pipeline.AbortError{Err: err}
 }
 
-func aborts(err error) bool { return errors.As(err, new(*pipeline.AbortError)) }
-
 // encode runs a conversion that appends a key or a value. The result is valid until the next call.
 func (s *Session) encode(convert func(dst []byte) ([]byte, error)) (value []byte, err error) {
 	if lack := s.metered(func() { value, err = convert(s.encoded[:0]) }); lack != nil {

@@ -38,7 +38,7 @@ func objects(id byte, n int) []byte {
 }
 
 func isRetriable(err error) bool {
-	return aborts(err) && errcode.From(err).Retriable()
+	return pipeline.Aborts(err) && errcode.From(err).Retriable()
 }
 
 func TestARecordThatCannotFit(t *testing.T) {
@@ -47,7 +47,7 @@ func TestARecordThatCannotFit(t *testing.T) {
 	defer s.Close()
 	_, encoding := s.Encode(large[5:], large)
 	for _, err := range []error{s.Check(&record.Record{Value: large}, Requirement{Value: "s"}), encoding} {
-		if !errors.Is(err, workmem.ErrTooLarge) || !aborts(err) || isRetriable(err) {
+		if !errors.Is(err, workmem.ErrTooLarge) || !pipeline.Aborts(err) || isRetriable(err) {
 			t.Errorf("got %v, want a final error that ends the run", err)
 		}
 	}
@@ -134,7 +134,7 @@ func TestOneRunMayUseMoreSchemasThanTheCacheHolds(t *testing.T) {
 
 func TestPanicOfAConversionEndsOnlyTheRun(t *testing.T) {
 	s := new(Session)
-	if err := s.metered(func() { panic("defect") }); !aborts(err) || !strings.Contains(err.Error(), "defect") {
+	if err := s.metered(func() { panic("defect") }); !pipeline.Aborts(err) || !strings.Contains(err.Error(), "defect") {
 		t.Errorf("got %v", err)
 	}
 	if err := s.metered(func() {}); err != nil {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/schema"
+	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
 // IDs returns the ids of all versions of a subject, including soft-deleted ones. An error is a *pipeline.AbortError.
@@ -33,10 +34,10 @@ func (s *Session) Respell(key []byte, id int) ([]byte, error) {
 	if err == nil {
 		made, err = s.createSame(key, text, id, text)
 	}
-	if err != nil && !aborts(err) && text != nil {
+	if err != nil && !pipeline.Aborts(err) && text != nil {
 		made, err = s.respellFields(key, text, id)
 	}
-	if aborts(err) {
+	if pipeline.Aborts(err) {
 		return nil, err
 	} else if err != nil {
 		made = nil

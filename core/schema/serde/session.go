@@ -144,7 +144,7 @@ func undecodable(part string, id int, err error) error {
 }
 
 func mismatch(id int, err error) error {
-	if err == nil || aborts(err) {
+	if err == nil || pipeline.Aborts(err) {
 		return err
 	}
 	return fmt.Errorf("it does not match schema %d: %w", id, err)

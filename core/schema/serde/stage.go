@@ -243,7 +243,7 @@ func (c *stageCodec) Encode(made, original []byte) ([]byte, error) {
 // encodeValue takes the index of original, if it is known, and may return that of the result.
 func (c *stageCodec) encodeValue(made, original []byte, known schema.Index) (value []byte, index schema.Index, err error) {
 	value, index, err = c.encodeAsSpelled(made, original, known)
-	if err == nil || aborts(err) || c.Folded == nil || original == nil {
+	if err == nil || pipeline.Aborts(err) || c.Folded == nil || original == nil {
 		return value, index, err
 	}
 	// Most members come from the input, so matching them first would be wasted.
@@ -325,7 +325,7 @@ func (c *stageCodec) DecodeKey(dst, key []byte) (_ []byte, decoded bool, err err
 	}
 	compiled, id, err := c.schemaOf(key, "")
 	switch {
-	case aborts(err):
+	case pipeline.Aborts(err):
 		return nil, false, err
 	case err != nil: // a big-endian number also begins with a zero byte
 		return dst, false, nil
@@ -333,7 +333,7 @@ func (c *stageCodec) DecodeKey(dst, key []byte) (_ []byte, decoded bool, err err
 	switch text, err := c.appendJSON(compiled, dst, key); {
 	case err == nil:
 		return text, true, nil
-	case c.ComparesKeys && !aborts(err):
+	case c.ComparesKeys && !pipeline.Aborts(err):
 		return dst, false, nil
 	default:
 		return nil, false, undecodable("key", id, err)
@@ -349,7 +349,7 @@ func (c *stageCodec) EncodeKey(made, original []byte) ([]byte, error) {
 		return nil, err
 	}
 	key, err := c.encode(func(dst []byte) ([]byte, error) { return compiled.EncodeDigest(&c.scratch, dst, made, original) })
-	if err != nil && !aborts(err) {
+	if err != nil && !pipeline.Aborts(err) {
 		return nil, fmt.Errorf("it has personal data, and schema %d cannot hold its hash: %w; use a key with a plain string", id, err)
 	}
 	return key, err

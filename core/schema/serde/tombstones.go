@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/wasmill/wasmill/core/schema/jsondoc"
+	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
 // Tombstones says how the plugin rekey finds its fields in the old key of a tombstone.
@@ -38,7 +39,7 @@ func (c *stageCodec) DecodeTombstoneKey(dst, key []byte) (_ []byte, decoded bool
 	}
 	if isFramed(key) {
 		text, decoded, err := c.DecodeKey(nil, key)
-		if aborts(err) {
+		if pipeline.Aborts(err) {
 			return nil, false, err
 		} else if decoded {
 			key = text

@@ -38,9 +38,9 @@ func confinedTraits(hash string, config []byte) *Traits {
 }
 
 // firstKeys returns the top-level members in which some paths begin. It returns nil if a path has no keys.
-func firstKeys(paths ...[][]string) []string {
+func firstKeys(paths [][]string) []string {
 	var names []string
-	for _, keys := range slices.Concat(paths...) {
+	for _, keys := range paths {
 		if len(keys) == 0 || strings.ContainsRune(keys[0], utf8.RuneError) { // the plugin may decode that differently
 			return nil
 		}

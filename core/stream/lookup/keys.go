@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"errors"
 	"hash/maphash"
 	"strings"
 
@@ -98,7 +97,7 @@ func (d *keyDecoder) decoded(ctx context.Context, t *table, r *rows, key []byte)
 	names := d.names[id]
 	if names == nil {
 		identities, err := d.session.FieldIdentities(key)
-		if aborts(err) {
+		if pipeline.Aborts(err) {
 			return keyvalue.Key{}, nil, err
 		}
 		if names = r.keyNames().with(identities); d.names == nil {
@@ -182,9 +181,4 @@ func (t *table) keySubject() string {
 		return cmp.Or(strings.TrimSpace(topic.Config["key.schema.subject"]), t.name+"-key")
 	}
 	return t.name + "-key"
-}
-
-func aborts(err error) bool {
-	_, ok := errors.AsType[*pipeline.AbortError](err)
-	return ok
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/wasmill/wasmill/core/metadata/flow"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/stream/statestore"
+	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
 // scriptedLog is a table whose history a test can rewrite, as compaction and recovery do. Each record is a batch, and
@@ -287,7 +288,7 @@ func TestAnIdleCopyIsReleased(t *testing.T) {
 		f.must(err)
 		defer r.Close()
 		time.Sleep(keepIdle + time.Second)
-		if _, _, err := r.Get("t", []byte("a")); f.manager.find("t") != nil || !aborts(err) {
+		if _, _, err := r.Get("t", []byte("a")); f.manager.find("t") != nil || !pipeline.Aborts(err) {
 			t.Errorf("a reader of the released copy gets %v", err)
 		}
 		f.want("a", "1")

@@ -199,7 +199,7 @@ func (r *reader) get(t *openTable, key []byte) (value []byte, found bool, err er
 		t.codec = r.binding.codecs(r.ctx, t.table.name)
 	}
 	switch value, err = t.codec.Decode(r.text[:0], value); {
-	case aborts(err):
+	case pipeline.Aborts(err):
 		return nil, false, err
 	case err != nil:
 		return nil, false, fmt.Errorf("a row of table %q: %w", t.table.name, err)

@@ -73,11 +73,6 @@ func (o *openTables) close() {
 	}
 }
 
-func aborts(err error) bool {
-	_, found := errors.AsType[*pipeline.AbortError](err)
-	return found
-}
-
 // question is one lookup of a row.
 type question struct {
 	stage     int
@@ -158,7 +153,7 @@ type observed struct {
 // Get implements abi.Tables.
 func (o observed) Get(table string, key []byte) (value []byte, found bool, err error) {
 	value, found, err = o.tables.Get(table, key)
-	if !aborts(err) {
+	if !pipeline.Aborts(err) {
 		o.keys = append(append(o.keys, table...), key...)
 		both := o.keys[len(o.keys)-len(table)-len(key):]
 		q := question{stage: o.stage, table: both[:len(table)], key: both[len(table):], answer: hashOf(value, found, err), size: len(value)}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/wasmill/wasmill/wasm/pipeline"
 	"github.com/wasmill/wasmill/wasm/state"
 )
 
@@ -187,7 +188,7 @@ func (s *Scanner) ask(ctx context.Context, tables *openTables, q *question) erro
 	}
 	table := tables.name(q.table)
 	value, found, err := t.Get(table, q.key)
-	if aborts(err) {
+	if pipeline.Aborts(err) {
 		return err
 	}
 	last.stage, last.table, last.key = q.stage, append(last.table[:0], q.table...), append(last.key[:0], q.key...)

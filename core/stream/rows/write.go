@@ -230,7 +230,7 @@ func (w *writer) emit(res result, checked bool) {
 	if !checked && w.in.Leave != nil {
 		w.leaves = pipeline.Leaving{Record: e.Record, Source: e.Source, Topic: e.Topic, Partition: e.Partition, Last: true, Recalled: true}
 		err := w.in.Leave(&w.leaves)
-		if aborts(err) {
+		if pipeline.Aborts(err) {
 			w.err = cmp.Or(w.err, err)
 		} else if err != nil {
 			w.pause(e.Source, err.Error()+"; correct the destination and resume the derivation, or rebuild it with other stages")

@@ -48,7 +48,7 @@ var builders = sync.Pool{New: func() any { return new(record.Builder) }}
 
 // Checkpoint returns the committed changes of a table as record batches for the changelog.
 func Checkpoint(table *state.Table, position int64, now time.Time) (data []byte, err error) {
-	total := table.CheckpointBytes() + state.FramingBytes + markerBytes
+	total := table.ChangedBytes() + state.FramingBytes + markerBytes
 	data = make([]byte, 0, total+(total/batchBytes+1)*record.HeaderSize)
 	w := builders.Get().(*record.Builder)
 	defer builders.Put(w)

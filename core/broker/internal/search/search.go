@@ -113,7 +113,7 @@ type lenientCodec struct{ pipeline.Codec }
 func (c lenientCodec) Decode(dst, value []byte) ([]byte, error) {
 	if id, err := schema.ID(value); err == nil && id > 0 {
 		text, err := c.Codec.Decode(dst, value)
-		if _, aborts := errors.AsType[*pipeline.AbortError](err); err == nil || aborts {
+		if err == nil || pipeline.Aborts(err) {
 			return text, err
 		}
 	}

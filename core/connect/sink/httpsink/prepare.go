@@ -3,7 +3,6 @@ package httpsink
 import (
 	"bytes"
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
@@ -64,7 +63,7 @@ func (p *preparation) decode(part string, data []byte) (_ []byte, err error) {
 		return data, nil
 	}
 	p.decoded, err = p.schemas.Decode(p.decoded[:0], data)
-	if _, temporary := errors.AsType[*pipeline.AbortError](err); err != nil && !temporary {
+	if err != nil && !pipeline.Aborts(err) {
 		return nil, refusef("the %s is not JSON, and has an unknown schema id or does not match its schema", part) // err can quote it
 	}
 	return p.decoded, err

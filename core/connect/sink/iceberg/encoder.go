@@ -129,7 +129,7 @@ func (s *scan) visit(offset int64, r *record.Record, failure *sink.Refusal) bool
 		s.fatal = s.cursor.countRow(offset, s.Stream)
 		return s.fatal == nil
 	}
-	if _, temporary := errors.AsType[*pipeline.AbortError](err); temporary {
+	if pipeline.Aborts(err) {
 		s.failure = fmt.Errorf("offset %d: %w", offset, err)
 		return false
 	}
