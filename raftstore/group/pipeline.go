@@ -2,7 +2,6 @@ package group
 
 import (
 	"sync/atomic"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -45,9 +44,13 @@ func (p *peerPipeline) Close() error {
 // replicateNow has a leader send to its followers without waiting for Timing.Commit. Only a new entry makes Raft do that.
 func (p *peers) replicateNow() {
 	if p.leads() {
-		p.raft.Load().Barrier(time.Millisecond) // a full queue has the same effect
+		Prod(p.raft.Load())
 	}
 }
+
+// Prod has a leader store and send an entry that changes nothing. It does not wait. A short timeout would not do instead of
+// the goroutine: if it expires while the caller is descheduled, Raft may drop the entry although its queue has room.
+func Prod(r *raft.Raft) { go r.Barrier(0) }
 
 // AppendEntries implements raft.AppendPipeline.
 //

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"sync/atomic"
 	"time"
+
+	"github.com/wasmill/wasmill/raftstore/group"
 )
 
 // A leader keeps its place as long as a majority answers it. That a majority also stores what it sends, Raft does not ask:
@@ -53,7 +55,7 @@ func (r *Replica) stepDown(l Leadership) {
 	}
 	r.logger.Warn("stepping down as leader: a majority has stopped storing entries")
 	r.ended.Store(uint64(l))
-	running.Raft().Barrier(time.Millisecond) // if the queue is full, something else is stored next
+	group.Prod(running.Raft())
 }
 
 // isOver reports whether the present leadership is to end.
