@@ -3,6 +3,7 @@ package brokertest
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"log/slog"
 	"net"
 	"os"
@@ -86,7 +87,20 @@ func ListenAgain(t *testing.T, o broker.Options) broker.Options {
 	return o
 }
 
-// BrokersOf waits until the cluster has so many brokers that serve, and returns them.
+// Spread creates a topic whose partition n has its replicas on the brokers from n+1 on, of a cluster with as many brokers as the topic has
+// partitions. The broker's own placement would leave out a broker that is slow to answer.
+func Spread(ctx context.Context, b *Broker, spec api.TopicSpec) error {
+	replicas := make([][]int32, spec.Partitions)
+	for p := range spec.Partitions {
+		for n := range int32(spec.Replication) {
+			replicas[p] = append(replicas[p], (p+n)%spec.Partitions+1)
+		}
+	}
+	_, err := broker.NewTopicAdmin(b.Broker).Create(ctx, spec, broker.TopicOptions{Replicas: replicas})
+	return err
+}
+
+// BrokersOf returns the brokers of the cluster once they meet a condition.
 func BrokersOf(t *testing.T, b *Broker, done func([]api.Broker) bool) []api.Broker {
 	t.Helper()
 	var brokers []api.Broker

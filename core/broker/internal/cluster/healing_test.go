@@ -58,6 +58,12 @@ func create(t *testing.T, b *brokertest.Broker, name string, partitions int32, r
 	must(t, topic, err)
 }
 
+// spread is create for a test that needs each of the brokers to have its share; see brokertest.Spread.
+func spread(t *testing.T, b *brokertest.Broker, name string, brokers int32, replication int16) {
+	t.Helper()
+	must(t, 0, brokertest.Spread(t.Context(), b, api.TopicSpec{Name: name, Partitions: brokers, Replication: replication}))
+}
+
 // write retries until a partition has a leader.
 func write(t *testing.T, b *brokertest.Broker, topic string, partition int32, value string) {
 	t.Helper()
@@ -72,8 +78,8 @@ func TestDiskIsReplacedUnderItsID(t *testing.T) {
 	slow(t)
 	c := brokertest.NewTrio(t)
 	first := c.Brokers[0]
-	create(t, first, "pairs", 3, 2)
-	create(t, first, "single", 3, 1)
+	spread(t, first, "pairs", 3, 2)
+	spread(t, first, "single", 3, 1)
 	for p := range int32(3) {
 		write(t, first, "pairs", p, "before")
 	}
@@ -124,8 +130,8 @@ func TestLostBrokerIsReplacedAfterTheDelay(t *testing.T) {
 	third, o := brokertest.MemberAt(t, first, soon)
 	awaitWhole(t, first, 3)
 	brokertest.MemberAt(t, first, soon)
-	create(t, first, "orders", 4, 3)
-	create(t, first, "single", 4, 1)
+	spread(t, first, "orders", 4, 3)
+	spread(t, first, "single", 4, 1)
 	for p := range int32(4) {
 		write(t, first, "orders", p, "a")
 		write(t, first, "single", p, "a")
@@ -179,7 +185,7 @@ func TestLeadersLeaveABadDisk(t *testing.T) {
 			first, _ := brokertest.MemberAt(t, nil, func(o *broker.Options) { o.FS = troubled{vfs.OS(), &problem} })
 			second := brokertest.StartMember(t, first)
 			brokertest.StartMember(t, first)
-			create(t, first, "orders", 3, 3)
+			spread(t, first, "orders", 3, 3)
 			awaitWhole(t, second, 3)
 			problem.Store(kind)
 			defer problem.Store("")

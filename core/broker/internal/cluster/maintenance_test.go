@@ -34,8 +34,8 @@ func TestMaintenanceMovesLeadershipsButNoData(t *testing.T) {
 	first, o := brokertest.MemberAt(t, nil)
 	second := brokertest.StartMember(t, first)
 	brokertest.StartMember(t, first)
-	create(t, first, "orders", 3, 3)
-	create(t, first, "single", 3, 1)
+	spread(t, first, "orders", 3, 3)
+	spread(t, first, "single", 3, 1)
 	joined, err := first.JoinGroup(t.Context(), "g", api.GroupJoin{Topics: []string{"orders"}}, broker.OffsetSpec{})
 	must(t, joined, err) // for the partitions of a coordinator
 	awaitWhole(t, second, 3)

@@ -224,8 +224,8 @@ func TestUnopenedReplicasAreNotDrained(t *testing.T) {
 	t.Parallel()
 	first := brokertest.StartMember(t, nil)
 	brokertest.MemberAt(t, first, func(o *broker.Options) { o.FS = slowToOpen{vfs.OS(), t.Context()} })
-	replicatest.Await(t, "the second broker is reached", func() bool { return first.ClusterFigures().Unreachable == 0 })
-	go func() { _, _ = first.CreateTopic(t.Context(), api.TopicSpec{Name: "orders", Partitions: 2}) }() // it waits for the second
+	spec := api.TopicSpec{Name: "orders", Partitions: 2, Replication: 1}
+	go func() { _ = brokertest.Spread(t.Context(), first, spec) }() // it waits for the second
 	brokertest.BrokersOf(t, first, func(all []api.Broker) bool { return all[0].Partitions > 0 })
 	if _, err := first.AlterBroker(t.Context(), "2", api.BrokerChange{Draining: new(true)}); err != nil {
 		t.Fatal(err)

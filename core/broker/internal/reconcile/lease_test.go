@@ -46,11 +46,10 @@ func TestBrokerWithoutMetadataIsFenced(t *testing.T) {
 	first := brokertest.StartMember(t, nil)
 	behind, _ := brokertest.MemberAt(t, first, func(o *broker.Options) { o.FS = fsys }) // of two brokers, the first votes
 	replicatest.Await(t, "both are ready", func() bool { return behind.Ready() == nil && first.ClusterFigures().Unreachable == 0 })
-	brokertest.MakeTopic(t, first, "orders", 2)
-	number := int32(0)
-	if !behind.Parts.Catalog.Table().Topics.Get("orders").Now().Places[0].Local {
-		number = 1
+	if err := brokertest.Spread(t.Context(), first, api.TopicSpec{Name: "orders", Partitions: 2, Replication: 1}); err != nil {
+		t.Fatal(err)
 	}
+	const number = 1 // the partition of the second broker
 	drops, keeps := brokertest.Commands(t, first), brokertest.Push(t, first, "identity", wasmtest.Identity())
 	putView := func(stage api.Stage) {
 		if _, _, err := first.PutView(t.Context(), "seen", api.ViewSpec{Topic: "orders", Stages: []api.Stage{stage}}, nil); err != nil {

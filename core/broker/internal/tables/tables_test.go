@@ -40,8 +40,12 @@ func start(t *testing.T, o broker.Options, partitions int32) site {
 func prepare(t *testing.T, b *brokertest.Broker, table api.TopicSpec) site {
 	s := site{Broker: b, t: t}
 	table.Name, table.Config = "rows", map[string]string{"cleanup.policy": "compact"}
-	_, err := s.CreateTopic(t.Context(), table)
-	s.must(err)
+	if int(table.Partitions) == len(b.Parts.Meta.Image().Brokers()) && table.Replication > 0 {
+		s.must(brokertest.Spread(t.Context(), b, table))
+	} else {
+		_, err := s.CreateTopic(t.Context(), table)
+		s.must(err)
+	}
 	brokertest.MakeTopic(t, b, "probes", 1)
 	s.stage = brokertest.Push(t, b, "lookup", wasmtest.Lookup("rows"))
 	s.stage.Config = json.RawMessage(`{"table":"rows"}`)
