@@ -13,12 +13,12 @@ const recountEvery = 100 * time.Millisecond
 // call: no later leader had been elected at the call (Ongaro, Consensus: Bridging Theory and Practice, section 6.4). Else it
 // returns an error of raft, at the latest when the lease has ended.
 //
-// Raft's VerifyLeader only serves to send heartbeats at once. Its verdict counts learners, and answers that were already under way,
-// and never comes if it needs a server that is removed meanwhile.
+// Raft's VerifyLeader would not do. Its verdict counts learners, and answers that were already under way, and never comes if it needs
+// a server that is removed meanwhile. More than 64 open calls can also block Raft's shutdown forever.
 func (g *Group) Confirm() error {
 	since, term := time.Now(), g.raft.CurrentTerm()
 	g.peers.activity.note()
-	g.raft.VerifyLeader()
+	g.peers.beatNow(g.raft.GetConfiguration().Configuration(), term)
 	for {
 		changed := g.nextChange()
 		confirmed, answered := g.peers.confirmed(g.raft.GetConfiguration().Configuration(), since)
@@ -34,6 +34,45 @@ func (g *Group) Confirm() error {
 		case <-time.After(recountEvery):
 		}
 	}
+}
+
+// beatNow sends a heartbeat to each other voter, if this server has led in a term. Each has at most one under way, and one due.
+func (p *peers) beatNow(config raft.Configuration, term uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed || term != p.term || !p.leads() {
+		return
+	}
+	for _, s := range config.Servers {
+		if s.Suffrage != raft.Voter || s.ID == raft.ServerID(p.sender.ID) {
+			continue
+		}
+		f := p.followerLocked(s.ID)
+		if f.beatDue = true; !f.beating {
+			f.beating = true
+			p.work.Go(func() { p.beat(s) })
+		}
+	}
+}
+
+// beat sends the heartbeats that are due for a server.
+func (p *peers) beat(s raft.Server) {
+	for term, due := p.takeBeat(s.ID); due; term, due = p.takeBeat(s.ID) {
+		var answer raft.AppendEntriesResponse
+		err := p.AppendEntries(s.ID, s.Address, &raft.AppendEntriesRequest{RPCHeader: p.sender, Term: term}, &answer)
+		if err == nil && answer.Term > term {
+			p.replicateNow() // Raft then learns of that term too, and steps down
+		}
+	}
+}
+
+// takeBeat returns the term for a heartbeat that is due. If none is, the caller must end.
+func (p *peers) takeBeat(to raft.ServerID) (term uint64, due bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	f := p.followerLocked(to)
+	f.beating, f.beatDue = f.beatDue && p.leads(), false
+	return p.term, f.beating
 }
 
 // confirmed reports whether this server and those that accepted a request sent after since are a majority of the voters. If not,

@@ -2,6 +2,7 @@ package group
 
 import (
 	"errors"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -81,6 +82,57 @@ func TestConfirmEndsWhenTheLeaderIsLeftAlone(t *testing.T) {
 			mustDo(t, err)
 		case <-time.After(time.Minute):
 			t.Error("Confirm still waits")
+		}
+	})
+}
+
+// With Raft's VerifyLeader for each call, the answer that is under way would overfill a queue that nobody reads any more.
+func TestCloseWhileManyWaitForAConfirmation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader := startConfirming(t, new(atomic.Bool))
+		var calls sync.WaitGroup
+		for range 200 {
+			calls.Go(func() {
+				if err := leader.Confirm(); !errors.Is(err, raft.ErrNotLeader) {
+					t.Errorf("a leader that is closed before any answer: %v", err)
+				}
+			})
+		}
+		synctest.Wait()
+		mustDo(t, leader.Close())
+		calls.Wait()
+	})
+}
+
+// laterTerm answers heartbeats as a server of a later term, once that is set. Its own leader cannot be heard.
+type laterTerm struct {
+	wire
+	set *atomic.Bool
+}
+
+func (w laterTerm) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) error {
+	if w.set.Load() {
+		*answer = raft.AppendEntriesResponse{Term: args.Term + 1}
+		return nil
+	}
+	return w.wire.AppendEntries(id, to, args, answer)
+}
+
+func TestConfirmEndsAtOnceInALaterTerm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var deposed atomic.Bool
+		_, a := raft.NewInmemTransport("a")
+		_, b := raft.NewInmemTransport("b")
+		a.Connect("b", b)
+		leader := startInMemory(t, Options{Transport: laterTerm{wire{a, false}, &deposed}, Log: raft.NewInmemStore()})
+		startInMemory(t, Options{Transport: wire{b, false}, Log: raft.NewInmemStore(), Join: true})
+		mustDo(t, leader.WaitLeader(t.Context()))
+		mustDo(t, leader.raft.AddVoter("b", "b", 0, 0).Error())
+		<-time.After(time.Minute)
+		deposed.Store(true)
+		began := time.Now()
+		if err := leader.Confirm(); !errors.Is(err, raft.ErrNotLeader) || time.Since(began) > 0 {
+			t.Errorf("after %v: %v", time.Since(began), err)
 		}
 	})
 }

@@ -62,6 +62,8 @@ type follower struct {
 
 	accepted time.Time // when the newest request was sent that it accepted in the term
 
+	beating, beatDue bool // see peers.beatNow
+
 	rebuildEnd *uint64 // see peers.rebuildEnd; nil until it is read
 }
 
