@@ -157,8 +157,10 @@ func (p *Process) wait(tb testing.TB) {
 	select {
 	case <-p.exited:
 	case <-time.After(Patience):
+		said := p.Log()
 		p.dump(tb)
-		tb.Errorf("process %d did not end within %v; its log ends with:\n%s", p.Pid(), Patience, tail(p.Log(), 400))
+		tb.Errorf("process %d did not end within %v; its log ends with:\n%s\nits goroutines:\n%s",
+			p.Pid(), Patience, tail(said, 20), strings.TrimPrefix(p.Log(), said))
 	}
 }
 
