@@ -1,18 +1,19 @@
 -- The queries in Flink SQL, with the results of the manifests. Query.java adds the sink and the functions.
+-- A watermark includes its own millisecond, so one that trails by a millisecond equals a grace period of 0.
 
 CREATE TABLE persons (
     id BIGINT, name STRING, email_address STRING, credit_card STRING, city STRING, state STRING,
-    date_time BIGINT, extra STRING, ts TIMESTAMP(3) METADATA FROM 'timestamp', WATERMARK FOR ts AS ts - INTERVAL '4' SECOND)
+    date_time BIGINT, extra STRING, ts TIMESTAMP(3) METADATA FROM 'timestamp', WATERMARK FOR ts AS ts - INTERVAL '0.001' SECOND)
 WITH ('connector' = 'kafka', 'topic' = 'persons', 'scan.startup.mode' = 'earliest-offset', {kafka});
 
 CREATE TABLE auctions (
     id BIGINT, item_name STRING, description STRING, initial_bid BIGINT, reserve BIGINT, expires BIGINT, seller BIGINT, category BIGINT,
-    date_time BIGINT, extra STRING, ts TIMESTAMP(3) METADATA FROM 'timestamp', WATERMARK FOR ts AS ts - INTERVAL '4' SECOND)
+    date_time BIGINT, extra STRING, ts TIMESTAMP(3) METADATA FROM 'timestamp', WATERMARK FOR ts AS ts - INTERVAL '0.001' SECOND)
 WITH ('connector' = 'kafka', 'topic' = 'auctions', 'scan.startup.mode' = 'earliest-offset', {kafka});
 
 CREATE TABLE bids (
     auction BIGINT, bidder BIGINT, price BIGINT, channel STRING, url STRING,
-    date_time BIGINT, extra STRING, ts TIMESTAMP(3) METADATA FROM 'timestamp', WATERMARK FOR ts AS ts - INTERVAL '4' SECOND)
+    date_time BIGINT, extra STRING, ts TIMESTAMP(3) METADATA FROM 'timestamp', WATERMARK FOR ts AS ts - INTERVAL '0.001' SECOND)
 WITH ('connector' = 'kafka', 'topic' = 'bids', 'scan.startup.mode' = 'earliest-offset', {kafka});
 
 CREATE VIEW q0 AS SELECT auction, bidder, price, date_time, extra FROM bids;
@@ -56,9 +57,15 @@ SELECT seller, AVG(price) AS price FROM (
     FROM TUMBLE(TABLE winners, DESCRIPTOR(ts), INTERVAL '7' DAY))
 WHERE n <= 10 GROUP BY seller, window_start, window_end;
 
-CREATE VIEW q7 AS WITH windowed AS (SELECT * FROM TUMBLE(TABLE bids, DESCRIPTOR(ts), INTERVAL '10' SECOND))
+-- A ranking of a window cannot include ties, so it keeps enough bids for them.
+CREATE VIEW q7 AS WITH highest AS (
+    SELECT * FROM (
+        SELECT auction, bidder, price, date_time, extra, window_start, window_end,
+            ROW_NUMBER() OVER (PARTITION BY window_start, window_end ORDER BY price DESC) AS n
+        FROM TUMBLE(TABLE bids, DESCRIPTOR(ts), INTERVAL '10' SECOND))
+    WHERE n <= 10)
 SELECT auction, bidder, price, date_time, extra
-FROM windowed b JOIN (SELECT MAX(price) AS most, window_start, window_end FROM windowed GROUP BY window_start, window_end) m
+FROM highest b JOIN (SELECT MAX(price) AS most, window_start, window_end FROM highest GROUP BY window_start, window_end) m
     ON b.window_start = m.window_start AND b.window_end = m.window_end AND price = most;
 
 CREATE VIEW q8 AS SELECT id, name, millis(p.window_start) AS starttime
@@ -165,3 +172,8 @@ WHERE channel_id IS NOT NULL;
 CREATE VIEW q22 AS SELECT auction, bidder, price, channel,
     SPLIT_INDEX(url, '/', 3) AS dir1, SPLIT_INDEX(url, '/', 4) AS dir2, SPLIT_INDEX(url, '/', 5) AS dir3
 FROM bids;
+
+CREATE VIEW q23 AS SELECT bidder, price, channel, url, b.extra AS bid_extra,
+    p.id AS person_id, name, email_address, credit_card, city, state, p.extra AS person_extra,
+    item_name, description, initial_bid, reserve, a.date_time AS auction_date_time, expires, seller, category, a.extra AS auction_extra
+FROM persons p JOIN auctions a ON a.seller = p.id JOIN bids b ON b.bidder = p.id;

@@ -44,9 +44,9 @@ var primaryKeys = map[string]string{
 // updates reports whether a record of a query's output replaces the earlier one with its key.
 func updates(query string) bool { return primaryKeys[query] != "" }
 
-// allQueries returns q0 to q22. A query's name is also that of its manifest and of its output topic.
+// allQueries returns q0 to q23. A query's name is also that of its manifest and of its output topic.
 func allQueries() (names []string) {
-	for n := range 23 {
+	for n := range 24 {
 		names = append(names, fmt.Sprint("q", n))
 	}
 	return names
@@ -83,6 +83,9 @@ func (w workload) eventFile() string { return filepath.Join(w.dir, "events.tsv")
 
 // generate writes the events and the expected rows of queries, with the tools of install.sh.
 func (w workload) generate(ctx context.Context, tools string, queries []string) error {
+	if err := os.MkdirAll(w.dir, 0o700); err != nil {
+		return err
+	}
 	file, err := os.Create(w.eventFile())
 	if err != nil {
 		return err

@@ -39,7 +39,7 @@ type benchmark struct {
 	Suite
 	queries                            []string
 	side, binary, tools, profiles, dir string
-	partitions                         int
+	partitions, runs                   int
 	checkpoint, timeout                time.Duration
 	fill                               bool
 }
@@ -50,6 +50,7 @@ func Main(s Suite) error {
 	queries := flag.String("queries", strings.Join(s.Queries(), ","), "comma-separated queries")
 	flag.StringVar(&b.side, "side", "both", "wasmill, flink or both")
 	flag.IntVar(&b.partitions, "partitions", 4, "partitions of each topic, up to 16")
+	flag.IntVar(&b.runs, "runs", 1, "measurements of each query on each side, of which the table shows the median")
 	flag.DurationVar(&b.checkpoint, "checkpoint", 10*time.Second, "Flink's checkpoint interval")
 	flag.DurationVar(&b.timeout, "timeout", 20*time.Minute, "limit for one query on one side")
 	flag.BoolVar(&b.fill, "fill-cache", true, "fill the page cache before each measurement, as on a long-running machine")
@@ -72,6 +73,9 @@ func (b *benchmark) validate() (err error) {
 	}
 	if !slices.Contains([]string{"wasmill", "flink", "both"}, b.side) {
 		err = errors.Join(err, errors.New("-side must be wasmill, flink or both"))
+	}
+	if b.runs < 1 {
+		err = errors.Join(err, errors.New("-runs must be at least 1"))
 	}
 	if b.partitions < 1 || b.partitions > 16 {
 		err = errors.Join(err, errors.New("-partitions must be from 1 to 16"))
@@ -135,14 +139,18 @@ func (b *benchmark) measureAll(ctx context.Context, flink *flinkSide) error {
 	var rows []row
 	var failed failures
 	attempt := func(side, query string, run func(ctx context.Context, query, dir string) (sample, error)) *sample {
-		s, err := b.inDirectory(ctx, query, run)
-		if err != nil {
-			failed.add(side, query, err)
-			fmt.Fprintf(os.Stderr, "%s on %s failed: %v\n", query, side, err)
-			return nil
+		var samples []sample
+		for range b.runs {
+			s, err := b.inDirectory(ctx, query, run)
+			if err != nil {
+				failed.add(side, query, err)
+				fmt.Fprintf(os.Stderr, "%s on %s failed: %v\n", query, side, err)
+				return nil
+			}
+			fmt.Fprintf(os.Stderr, "%s on %s: %v of CPU time, %v of it in JIT compilers, %d MiB\n", query, side, s.cpu, s.compiler, s.peakBytes>>20)
+			samples = append(samples, s)
 		}
-		fmt.Fprintf(os.Stderr, "%s on %s: %v of CPU time, %v of it in JIT compilers, %d MiB\n", query, side, s.cpu, s.compiler, s.peakBytes>>20)
-		return &s
+		return new(median(samples))
 	}
 	for _, query := range b.queries {
 		r := row{query: query}
@@ -155,8 +163,8 @@ func (b *benchmark) measureAll(ctx context.Context, flink *flinkSide) error {
 		rows = append(rows, r)
 	}
 	unit, data := b.Describe()
-	fmt.Printf("%s, in %d partitions. Kafka %s, Flink checkpoints every %v. %s.\n\n%s",
-		data, b.partitions, thirdparty.KafkaVersion, b.checkpoint, measure.Machine(), table(rows, unit))
+	fmt.Printf("%s, in %d partitions. Runs per query: %d. Kafka %s, Flink checkpoints every %v. %s.\n\n%s",
+		data, b.partitions, b.runs, thirdparty.KafkaVersion, b.checkpoint, measure.Machine(), table(rows, unit))
 	if err := failed.check(len(rows)); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package sqlbench
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -11,6 +12,12 @@ import (
 type row struct {
 	query          string
 	wasmill, flink *sample
+}
+
+// median returns the sample in the middle by its rate, or the slower of two.
+func median(samples []sample) sample {
+	slices.SortFunc(samples, func(a, b sample) int { return cmp.Compare(a.cpu-a.compiler, b.cpu-b.compiler) })
+	return samples[len(samples)/2]
 }
 
 // figures returns the columns after the number of rows. A missing figure is NaN. The rates omit the time of JIT compilers,

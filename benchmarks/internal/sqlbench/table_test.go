@@ -23,6 +23,13 @@ func TestTable(t *testing.T) {
 	}
 }
 
+func TestMedianOmitsTheCompilers(t *testing.T) {
+	samples := []sample{{cpu: 9, compiler: 8}, {cpu: 5}, {cpu: 4, compiler: 1}}
+	if got := median(samples); got.cpu != 4 {
+		t.Errorf("the median is %+v", got)
+	}
+}
+
 func TestOnlyAQueryThatFlinkCannotFinishIsAResult(t *testing.T) {
 	for _, c := range []struct {
 		side    string

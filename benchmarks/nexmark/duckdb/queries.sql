@@ -4,7 +4,8 @@ CREATE VIEW line AS FROM read_csv(getvariable('events'), delim = '\t', quote = '
     columns = {topic: 'TEXT', time: 'BIGINT', key: 'BIGINT', value: 'JSON', kind: 'TEXT'})
 WHERE kind <> 'marker';
 CREATE TABLE person AS SELECT unnest(from_json(value,
-    '{"id": "BIGINT", "name": "TEXT", "city": "TEXT", "state": "TEXT", "date_time": "BIGINT"}'))
+    '{"id": "BIGINT", "name": "TEXT", "email_address": "TEXT", "credit_card": "TEXT", "city": "TEXT", "state": "TEXT",
+      "date_time": "BIGINT", "extra": "TEXT"}'))
 FROM line WHERE topic = 'persons';
 CREATE TABLE auction AS SELECT unnest(from_json(value,
     '{"id": "BIGINT", "item_name": "TEXT", "description": "TEXT", "initial_bid": "BIGINT", "reserve": "BIGINT",
@@ -141,3 +142,8 @@ FROM bid WHERE regexp_matches(url, '(&|^)channel_id=') OR lower(channel) IN ('ap
 CREATE VIEW q22 AS SELECT auction, bidder, price, channel,
     split_part(url, '/', 4) AS dir1, split_part(url, '/', 5) AS dir2, split_part(url, '/', 6) AS dir3
 FROM bid;
+
+CREATE VIEW q23 AS SELECT bidder, price, channel, url, b.extra AS bid_extra,
+    p.id AS person_id, name, email_address, credit_card, city, state, p.extra AS person_extra,
+    item_name, description, initial_bid, reserve, a.date_time AS auction_date_time, expires, seller, category, a.extra AS auction_extra
+FROM bid b JOIN person p ON p.id = b.bidder JOIN auction a ON a.seller = b.bidder;
