@@ -37,7 +37,16 @@ type deployment struct {
 	outputs []string         // topics
 	pids    []int            // brokers and applications
 	brokers []*launch.Broker // of Wasmill
+	purges  []func(context.Context) error
 	undo    []func(context.Context) error
+}
+
+// purge deletes the records of the input and the outputs, unless they are tables. All results must have been read.
+func (d *deployment) purge(ctx context.Context) (err error) {
+	for _, purge := range d.purges {
+		err = errors.Join(err, purge(ctx))
+	}
+	return err
 }
 
 // close removes the resources in the reverse order of their creation.
@@ -50,7 +59,7 @@ func (d *deployment) close(ctx context.Context) (err error) {
 
 // topicAdmin manages the topics of a peer.
 type topicAdmin struct {
-	create, remove func(context.Context, topic) error
+	create, purge, remove func(context.Context, topic) error
 }
 
 // createTopics creates the input and output topics. With inPlace, the input topic is also the first output.
@@ -70,13 +79,16 @@ func (d *deployment) createTopics(ctx context.Context, a topicAdmin, j job, inpu
 			return err
 		}
 		d.undo = append(d.undo, func(ctx context.Context) error { return a.remove(ctx, t) })
+		if !t.compact {
+			d.purges = append(d.purges, func(ctx context.Context) error { return a.purge(ctx, t) })
+		}
 	}
 	return nil
 }
 
 func (w *wasmill) deploy(ctx context.Context, j job, input topic, d *deployment) error {
 	d.pids, d.brokers = w.pids(input), w.cluster.Brokers
-	admin := topicAdmin{w.create, w.remove}
+	admin := topicAdmin{w.create, w.purge, w.remove}
 	if err := d.createTopics(ctx, admin, j, input, !j.derived); err != nil || j.stages == nil {
 		return err
 	}
@@ -153,7 +165,7 @@ func (l listener) deploy(ctx context.Context, j job, input topic, d *deployment)
 
 func (k *kafka) deploy(ctx context.Context, j job, input topic, d *deployment) error {
 	d.pids = k.pids(input)
-	admin := topicAdmin{k.createEmpty, k.remove}
+	admin := topicAdmin{k.createEmpty, k.purge, k.remove}
 	if err := d.createTopics(ctx, admin, j, input, j.streams == ""); err != nil || j.streams == "" {
 		return err
 	}

@@ -87,15 +87,14 @@ func (c jobContest) measure(ctx context.Context, group []job, e *events) (r jobR
 			return r, fmt.Errorf("%s: %w", name, err)
 		}
 		defer func() { err = errors.Join(err, f.close(ctx)) }()
-		settled := func(s sample, err error) (sample, error) { return s, errors.Join(err, settle(ctx)) }
-		saturated = append(saturated, entrant{name, func() (sample, error) { return settled(f.saturate(c.each)) }})
+		saturated = append(saturated, entrant{name, settled(ctx, f, func() (sample, error) { return f.saturate(c.each) })})
 		pace := func() (sample, error) { return f.pace(c.rate, c.each) }
-		paced = append(paced, entrant{name, func() (sample, error) {
+		paced = append(paced, entrant{name, settled(ctx, f, func() (sample, error) {
 			if c.costs {
-				return settled(f.counted(pace))
+				return f.counted(pace)
 			}
-			return settled(pace())
-		}})
+			return pace()
+		})})
 		if r.kafka >= 0 && i != r.kafka {
 			ratios = append(ratios, ratio{i, r.kafka})
 		}
@@ -107,6 +106,18 @@ func (c jobContest) measure(ctx context.Context, group []job, e *events) (r jobR
 	}
 	r.paced, err = c.method.run(paced, nil)
 	return r, err
+}
+
+// settled gives each turn of a flow the same conditions: the events of earlier turns are deleted, and nothing waits to be written
+// to the disk.
+func settled(ctx context.Context, f *flow, turn func() (sample, error)) func() (sample, error) {
+	return func() (sample, error) {
+		s, err := turn()
+		if err != nil {
+			return s, err
+		}
+		return s, errors.Join(f.purge(ctx), settle(ctx))
+	}
 }
 
 // of reduces the result of a group to the sides of one job and Kafka's.

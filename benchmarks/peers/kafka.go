@@ -3,6 +3,9 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
 	"strconv"
 	"time"
 
@@ -11,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/wasmill/wasmill/benchmarks/internal/thirdparty"
+	"github.com/wasmill/wasmill/tests/launch"
 )
 
 type kafka struct {
@@ -120,6 +124,47 @@ func (k *kafka) awaitPartitions(ctx context.Context, t topic) error {
 		}
 	}
 	return nil
+}
+
+// purge lets retention delete all records of a topic. DeleteRecords would leave the active segments on the disk.
+func (k *kafka) purge(ctx context.Context, t topic) error {
+	ctx, cancel := context.WithTimeout(ctx, stallLimit)
+	defer cancel()
+	if err := k.setRetention(ctx, t, time.Millisecond); err != nil {
+		return err
+	}
+	if err := launch.Poll(ctx, 50*time.Millisecond, func() (bool, error) { return k.largestSegment(t) < maxPurgedBytes, nil }); err != nil {
+		return fmt.Errorf("wait for the retention of %s: %w", t.name, err)
+	}
+	return k.setRetention(ctx, t, 7*24*time.Hour) // the default
+}
+
+func (k *kafka) setRetention(ctx context.Context, t topic, retention time.Duration) error {
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.Resources = append(req.Resources, kmsg.IncrementalAlterConfigsRequestResource{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.name,
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "retention.ms", Value: new(fmt.Sprint(retention.Milliseconds()))}},
+	})
+	res, err := req.RequestWith(ctx, k.admin)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(res.Resources[0].ErrorCode)
+}
+
+// maxPurgedBytes allows for the marker of a transaction that ends after a purge.
+const maxPurgedBytes = 4 << 10
+
+func (k *kafka) largestSegment(t topic) (bytes int64) {
+	for _, n := range k.nodes {
+		segments, _ := filepath.Glob(filepath.Join(n.Data, t.name+"-[0-9]*", "*.log*")) // the pattern is valid
+		for _, name := range segments {
+			if info, err := os.Stat(name); err == nil { // it may just have been removed
+				bytes = max(bytes, info.Size())
+			}
+		}
+	}
+	return bytes
 }
 
 func (k *kafka) remove(ctx context.Context, t topic) error {

@@ -10,8 +10,10 @@ import (
 	"strconv"
 
 	"github.com/valyala/fasthttp"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/raftstore/log"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/launch"
 )
@@ -67,6 +69,9 @@ func (w *wasmill) leader(ctx context.Context, t topic, partition int) (string, e
 	return w.cluster.Brokers[id-1].Address(), nil
 }
 
+// activeBytes bounds the active segments of a topic on one broker, because a purge does not delete those at once.
+const activeBytes = 800 << 20
+
 func (w *wasmill) create(ctx context.Context, t topic) error {
 	flush := "relaxed"
 	if t.sync {
@@ -76,10 +81,25 @@ func (w *wasmill) create(ctx context.Context, t topic) error {
 	if t.compact {
 		config["cleanup.policy"] = "compact"
 	}
+	if segmentBytes := activeBytes / t.partitions; segmentBytes < log.DefaultSegmentBytes {
+		config["segment.bytes"] = strconv.Itoa(segmentBytes)
+	}
 	_, err := w.Client.CreateTopic(ctx, client.TopicSpec{
 		Name: t.name, Partitions: int32(t.partitions), Replication: int16(len(w.cluster.Brokers)), Config: config,
 	})
 	return err
+}
+
+func (w *wasmill) purge(ctx context.Context, t topic) error {
+	var all errgroup.Group
+	all.SetLimit(16)
+	for p := range int32(t.partitions) {
+		all.Go(func() error {
+			_, err := w.Client.DeleteRecords(ctx, t.name, p, client.Latest)
+			return err
+		})
+	}
+	return all.Wait()
 }
 
 func (w *wasmill) remove(ctx context.Context, t topic) error {

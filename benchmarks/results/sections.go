@@ -13,20 +13,19 @@ type section struct {
 }
 
 const (
-	// Jobs keep their records until they end, so the warm-up limit also bounds the disk space.
 	jobs       = "go run ./benchmarks/peers -peers listener,kafka -fill-cache=false -rounds 7 -limit 40s -v "
 	peersTrial = "-rounds 1 -limit 0 -warm-limit 0 -each 200ms -table-rows 1000 -fill-cache=false"
 )
 
-// sections are in the order in which they run. The first needs the most disk space, so a lack of it shows early.
+// sections are in the order in which they run.
 var sections = []section{
 	{
 		name: "replicated", command: jobs + "-warm-limit 150s -brokers 3 -jobs pipeline,keyed",
-		trial: peersTrial, minutes: 15, diskGB: 65,
+		trial: peersTrial, minutes: 15, diskGB: 15,
 	},
 	{
 		name: "stateless", command: jobs + "-warm-limit 150s -jobs pipeline,pipeline-varied,pipeline-avro,pipeline-protobuf,keyed,keyed-synced",
-		trial: peersTrial, minutes: 17, diskGB: 40, chart: true,
+		trial: peersTrial, minutes: 17, diskGB: 15, chart: true,
 	},
 	{
 		name: "stateful", command: jobs + "-warm-limit 120s -rate 0 -jobs count,regroup,lookup,lookup-memory",
@@ -37,15 +36,15 @@ var sections = []section{
 		name: "code",
 		command: "go run ./benchmarks/peers -peers listener,kafka -http=false -fill-cache=false -rounds 8 -limit 0 -v " +
 			"-warm-limit 3m -rate 0 -jobs total-*,requests-*",
-		trial: peersTrial, minutes: 16, diskGB: 40,
+		trial: peersTrial, minutes: 16, diskGB: 15,
 	},
 	{
 		name: "client", command: "go run ./benchmarks/peers -clients python -fill-cache=false -rounds 8 -limit 0 -each 700ms -v",
 		trial: peersTrial, minutes: 4, diskGB: 4,
 	},
 	{
-		name: "nexmark", command: "go run ./benchmarks/nexmark",
-		trial: "-queries q0,q20 -events 20000 -warm 0 -fill-cache=false", minutes: 85, diskGB: 10,
+		name: "nexmark", command: "go run ./benchmarks/nexmark -runs 3",
+		trial: "-queries q0,q20 -events 20000 -warm 0 -runs 1 -fill-cache=false", minutes: 260, diskGB: 10,
 	},
 	{
 		name: "workloads",
